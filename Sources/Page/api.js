@@ -44,6 +44,25 @@ export function keep(q, isFirst) {
   dispatchEvent(new Event('kept'));
 }
 
+// The user's settings. If the browser has no storage, they last until the page is closed.
+const settings = new Map();
+export const kept = {
+  get(key) {
+    try {
+      return settings.get(key) ?? localStorage.getItem(`rfmd.${key}`);
+    } catch {
+      return null;
+    }
+  },
+  set(key, value) {
+    try {
+      localStorage.setItem(`rfmd.${key}`, value);
+    } catch {
+      settings.set(key, value);
+    }
+  },
+};
+
 // What is shown is out of date: main.js asks anew.
 export const renew = () => dispatchEvent(new Event('renew'));
 

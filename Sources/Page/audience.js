@@ -1,7 +1,7 @@
 // Says in words whom a campaign selects.
 import { names } from './api.js';
-import { h, t, ladderName, rungName, tagName, warningName } from './ui.js';
-import { move, orderedIn } from './customers.js';
+import { h, t, isRepetition, ladderName, rungName, tagName, warningName } from './ui.js';
+import { move, orderedIn } from './selection.js';
 import { inWords } from './meaning.js';
 import { daysName, splitName } from './periods.js';
 
@@ -10,12 +10,14 @@ export function triggered({ warning, tag, ladder, from, to }) {
   if (warning) return t('audience.warning', { x: warningName(warning) });
   if (tag) return t('audience.tag', { x: tagName(tag) });
   const rungs = list => [list ?? []].flat().map(name => rungName(ladder, name)).join(' / ');
-  if (!rungs(from)) return t('audience.reach', { x: rungs(to) });
-  if (!rungs(to)) return t('audience.leave', { x: rungs(from) });
+  // A rung that repeats another ladder's has the same name.
+  const which = [from, to].flat().some(name => isRepetition(ladder, name)) ? t('aside', { x: ladderName(ladder) }) : '';
+  if (!rungs(from)) return t('audience.reach', { x: rungs(to) }) + which;
+  if (!rungs(to)) return t('audience.leave', { x: rungs(from) }) + which;
   return t('audience.move', { ladder: ladderName(ladder), from: rungs(from), to: rungs(to) });
 }
 
-const line = words => h('p', { class: 'audience' }, h('b', {}, t('audience'), t('colon')), words);
+const line = (words, label = 'audience') => h('p', { class: 'audience' }, h('b', {}, t(label), t('colon')), words);
 
 /** @type {(campaign: {kind: string, selection: ?Object}) => HTMLElement} */
 export function audience({ kind, selection }) {
@@ -32,5 +34,5 @@ export function audience({ kind, selection }) {
     split && splitName(split),
     'q' in selection && t('audience.search'),
   ].filter(Boolean);
-  return line(parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('segment.none'));
+  return line(parts.length ? parts.map((part, i) => [i ? ' · ' : '', part]) : t('segment.none'), trigger && !trigger.once ? 'form.trigger' : 'audience');
 }

@@ -1,50 +1,17 @@
 // Shows how the churn model, the warnings and the ladders would have done on the shop's own past.
 import { ask, Refusal } from './api.js';
-import { h, s, t, small, card, table, num, pct, money, dated, tip, rung, ordered, ladderName, warningName } from './ui.js';
-import { asTable, path, plot, text } from './charts.js';
-import { caution } from './fit.js';
+import { h, t, small, table, num, pct, money, dated, rung, ordered, ladderName, warningName } from './ui.js';
+import { caution, foldedCard } from './fit.js';
 
 const share = x => (x === null ? '–' : pct(x));
 const plain = (caption, columns, rows) => table(columns, rows, { caption, kind: 'plain' });
 const estimate = ({ estimated }) =>
   estimated.length ? [' ', h('span', { class: 'tag' }, t('origin.estimated'))] : null;
 
-// Plots the share of customers who churned against their predicted risk. A dot's area grows with its customers.
+// Compares the share of customers who churned with their predicted risk.
 function calibration(x) {
-  const bins = x.calibration.filter(bin => bin.customers),
-    recentError = x.last_year.calibration_error,
-    title = t('backtest.calibration'),
-    label = t('backtest.error', { x: num(x.calibration_error * 100, 1) });
-  const chart = plot(250, label, width => {
-    const [left, right, top, bottom] = [40, width - 14, 30, 210],
-      at = (predicted, observed) => [left + predicted * (right - left), bottom - observed * (bottom - top)];
-    const dot = bin => {
-      const [cx, cy] = at(bin.predicted, bin.observed),
-        words = t('backtest.bin', { n: bin.customers, a: pct(bin.predicted), b: pct(bin.observed) });
-      return s('circle', {
-        class: 'fill measured',
-        cx,
-        cy,
-        r: 3 + 7 * Math.sqrt(bin.customers / x.customers),
-        onpointermove: event => tip(event.clientX, event.clientY, words),
-        onpointerleave: () => tip(),
-      });
-    };
-    return [
-      text(0, 12, t('backtest.observed')),
-      [0, 0.5, 1].map(part => {
-        const [across, down] = at(part, part);
-        return [
-          s('line', { class: 'grid', x1: left, x2: right, y1: down, y2: down }),
-          text(left - 8, down + 4, pct(part), { class: 'end' }),
-          text(across, bottom + 18, pct(part), { class: 'middle' }),
-        ];
-      }),
-      s('path', { class: 'version', d: path([at(0, 0), at(1, 1)]) }),
-      bins.map(dot),
-      text((left + right) / 2, 246, t('backtest.predicted'), { class: 'middle' }),
-    ];
-  });
+  const recentError = x.last_year.calibration_error,
+    title = t('backtest.predicted');
   const columns = [
     { head: t('backtest.predicted'), cell: bin => pct(bin.predicted) },
     { head: t('backtest.observed'), num: true, cell: bin => pct(bin.observed) },
@@ -52,17 +19,16 @@ function calibration(x) {
   ];
   return [
     h('h3', {}, title, estimate(x)),
-    h('p', { class: 'small', 'aria-hidden': 'true' }, label),
+    small(t('backtest.error', { x: num(x.calibration_error * 100, 1) })),
     recentError === null ? null : small(t('backtest.error.last.year', { x: num(recentError * 100, 1) })),
-    chart,
-    asTable(title, plain(title, columns, bins)),
+    plain(title, columns, x.calibration.filter(bin => bin.customers)),
   ];
 }
 
 // Compares the call list of the day of the cut with calling as many of the top spenders.
 function calls({ call_list: check }) {
   if (!check || check.list.spend_share === null) return null;
-  const [a, b] = [check.list, check.top_spenders].map(score => pct(score.spend_share));
+  const [a, b] = [check.list, check.top_spenders].map(each => pct(each.spend_share));
   return h('p', {}, t('backtest.calls', { n: check.days, names: check.names, a, b }));
 }
 
@@ -87,9 +53,10 @@ function warnings({ warnings: rows, any_warning: all }) {
   const weak = rows.filter(row => row.better_than_baseline === false);
   return [
     all.early_recall === null ? null : h('p', {}, t('backtest.caught', { x: pct(all.early_recall) })),
-    all.misses_most ? caution(t('backtest.missed')) : null,
+    all.mostly_late ? caution(t('backtest.missed')) : null,
     weak.map(row => caution(t('backtest.weak', { name: warningName(row.name) }))),
     plain(t('warnings'), columns, rows),
+    small(t('backtest.columns')),
     rows.some(row => !row.raised && row.early_recall) ? small(t('backtest.outside')) : null,
   ];
 }
@@ -97,9 +64,7 @@ function warnings({ warnings: rows, any_warning: all }) {
 function warningNotes({ warning_period: period, horizon }) {
   if (!period) return null;
   return [
-    h('h3', {}, t('warnings')),
     small(t('backtest.period', { a: dated(period.from, true), b: dated(period.to, true), n: horizon })),
-    small(t('backtest.columns')),
     period.no_model_reason ? small(t('backtest.period.no.model')) : null,
   ];
 }
@@ -116,19 +81,19 @@ function separation(ladder) {
   return [h('h3', {}, title, estimate(ladder)), plain(title, columns, rows)];
 }
 
-const summary = x => (x.customers ? [verdict(x), calls(x), warnings(x)] : small(t('backtest.short')));
-
-function details(x) {
-  if (!x.customers) return null;
+function report(x) {
+  if (!x.customers) return small(t('backtest.short'));
   const gaps = new Set([x, ...x.warnings, ...x.ladders].flatMap(part => part.estimated));
   return [
-    h('h2', {}, t('backtest.title')),
     small(t('backtest.cut', { day: dated(x.cut, true), n: x.customers, days: x.horizon })),
     x.sampled_share < 1 ? small(t('backtest.sample', { x: pct(x.sampled_share, 1) })) : null,
     x.provisional ? small(t('backtest.provisional')) : null,
+    verdict(x),
+    calls(x),
+    warnings(x),
+    warningNotes(x),
     x.expected_loss === null ? null : small(t('backtest.loss', { a: money(x.expected_loss), b: money(x.actual_loss) })),
     x.calibration.length ? calibration(x) : null,
-    warningNotes(x),
     x.ladders.map(separation),
     x.ladders.length ? small(t('backtest.separation.note')) : null,
     [...gaps].map(gap => small(t(`estimated.${gap}`))),
@@ -138,23 +103,22 @@ function details(x) {
 // The latest response. The view is redrawn whenever a count changes, and the card must not go blank each time.
 let latest = null;
 
-// Returns the card with the verdicts, and the statistics for the view's disclosure. They load by themselves, because a
-// backtest can take seconds. `version` is the rules version that the view shows.
-export function backtestParts(version) {
-  const known = latest?.version === version ? latest.result : null,
-    body = h('div', { 'aria-busy': 'true' }, known ? summary(known) : small(t('backtest.loading'))),
-    statistics = h('div', { class: 'backtest-details' }, known && details(known)),
+// The card loads by itself, because a backtest can take seconds. It opens if the risks cannot be relied on. `version` is
+// the rules version that the view shows.
+export function backtestCard(version) {
+  const body = h('div', { 'aria-busy': 'true' }, latest?.version === version ? report(latest.result) : small(t('backtest.loading'))),
+    card = foldedCard({ kind: 'backtest', title: t('backtest.title') }, body),
     show = content => body.replaceWith(h('div', { 'aria-busy': 'false' }, content));
   ask('backtest').then(
     result => {
       latest = { version, result };
-      statistics.replaceChildren(h('div', {}, details(result)));
-      show(summary(result));
+      card.open ||= [result, result.last_year].some(each => each?.better_than_guessing === false);
+      show(report(result));
     },
     error => {
       if (!(error instanceof Refusal)) throw error;
       show(small(t(error.status === 422 ? 'backtest.unknown' : 'backtest.failed')));
     },
   );
-  return { card: card({ kind: 'backtest', title: t('backtest.title') }, body), statistics };
+  return card;
 }

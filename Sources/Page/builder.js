@@ -129,7 +129,7 @@ export function builder(initial, { fields = allFields(), within } = {}) {
   const joints = ['and', 'or'].map(joint => [joint, t(`segment.joint.${joint}`)]),
     joint = choice('joint', 'segment.joint', joints, draft.joint, value => (draft.joint = value)),
     onclick = redrawing(null, () => rows.push(emptyRow(fields[0]))),
-    add = h('button', { type: 'button', class: 'button', id: 'add-condition', onclick }, t('segment.add'));
+    add = h('button', { type: 'button', class: 'text', id: 'add-condition', onclick }, t('segment.add'));
   list.append(...rows.map(line));
   recount();
   return { element: h('div', { class: 'builder' }, joint, list, add, result), rule, recount };

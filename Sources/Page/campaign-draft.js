@@ -23,6 +23,7 @@ import { startingEdits, templates } from './templates.js';
  * @property {string[]} otherNames The names that other campaigns go by.
  * @property {Object} defaults The shop's window and margin.
  * @property {boolean} [isNamed] Whether the manager has typed a name.
+ * @property {HTMLElement} [view] The form as it is drawn, in the language `lang`.
  * @property {?Array} [previewed] The draft whose preview is shown, and that preview.
  */
 
@@ -172,8 +173,9 @@ function definitionFrom({ edits, id, corrects, base, values, first }) {
   return definition;
 }
 
-/** @type {(form: Form) => string} The name in events. It depends only on the form, so a retry is recognised. */
-function newID({ taken, values: { name, template } }) {
+/** @type {(form: Form) => (string | undefined)} A new playbook's name in events. The server names a one-off campaign. */
+function newID({ taken, values, values: { name, template } }) {
+  if (isOnce(values)) return undefined;
   const isTemplate = template && name === t(`template.${template}`),
     stem = isTemplate ? template : identifier(name).replace(/^tag_(?=\d)/, '').slice(0, 48) || 'campaign';
   let id = stem;

@@ -102,10 +102,14 @@ function triggerField({ id, corrects, values, first }) {
 }
 
 /** @type {(form: Form) => *} */
-function timingFields({ values }) {
-  if (values.trigger === 'now') return null;
+function timeField({ values }) {
   const time = { type: 'datetime-local', value: values.time, min: localTime(Date.now()) };
-  if (values.trigger === 'later') return inputField('time', t('form.time', { zone: names.zone }), time);
+  return values.trigger === 'later' && inputField('time', t('form.time', { zone: names.zone }), time);
+}
+
+/** @type {(form: Form) => *} */
+function timingFields({ values }) {
+  if (isOnce(values)) return null;
   const units = [['m', t('form.minutes')], ['h', t('unit.hours')], ['d', t('unit.days')]];
   return h(
     'div',
@@ -139,11 +143,17 @@ function destinationField({ edits, values, first }) {
   const hasKafka = !session.commands && !isDemo();
   const options = [
     first.to === VARIOUS && [VARIOUS, t('form.to.various')],
-    ...edits.destinations.map(({ name, kind }) => [name, ownName(name) + t('aside', { x: kind })]),
+    ...edits.destinations.map(({ name }) => [name, ownName(name)]),
     (hasKafka || !first.to) && ['', t(hasKafka ? 'form.to.own' : 'form.to.none')],
   ];
   const advice = edits.destinations.length ? 'oneoff.to' : 'oneoff.no.destination';
   return [selectField('to', t('setting.to'), options.filter(Boolean), values.to), hint(t(advice))];
+}
+
+/** @type {(variants: Object[], index: number, key: string, label: string, attributes: Object, unit?: string) => HTMLElement} */
+function variantField(variants, index, key, label, attributes, unit) {
+  const which = variants.length > 1 ? t('form.variant', { name: ownName(variants[index].name) }) + t('colon') : '';
+  return inputField(`${key}-${index}`, which + label, { value: variants[index][key], ...attributes }, unit);
 }
 
 /** @type {(form: Form, redraw: (focus: string) => void) => Array} */
@@ -151,31 +161,33 @@ function variantFields({ values }, redraw) {
   const { variants } = values,
     button = (label, next, focus) => {
       const onclick = () => {
-        values.variants = next();
+        // Typing replaces the list without a redraw, so `variants` may lack what has been typed.
+        values.variants = next(values.variants);
         redraw(focus);
       };
       return h('button', { type: 'button', class: 'text', onclick }, label);
     };
-  const fields = (variant, index) => {
-    const title = t('form.variant', { name: ownName(variant.name) }),
-      input = (key, label, attributes, unit) =>
-        inputField(`${key}-${index}`, t(label), { value: variant[key], ...attributes }, unit),
-      remove = [t('edit.remove'), h('span', { class: 'sr' }, t('aside', { x: title }))];
+  const offer = (variant, index) => {
+    const remove = [t('edit.remove'), h('span', { class: 'sr' }, t('aside', { x: ownName(variant.name) }))];
     return h(
       'div',
-      { class: 'variant', role: 'group', 'aria-label': title },
-      variants.length > 1 && h('header', {}, h('b', {}, title), button(remove, () => variants.toSpliced(index, 1), 'code-0')),
-      input('code', 'playbook.code', { maxlength: 100 }),
-      ['cost', 'cost_per_order'].map(key =>
-        input(key, `oneoff.${key}`, { inputmode: 'decimal', placeholder: 0 }, names.currency),
-      ),
+      { class: 'variant' },
+      variantField(variants, index, 'code', t('playbook.code'), { maxlength: 100 }),
+      variants.length > 1 && button(remove, typed => typed.toSpliced(index, 1), 'code-0'),
     );
   };
   return [
-    variants.map(fields),
+    variants.map(offer),
     variants.length < MOST_VARIANTS &&
-      button(t('form.variant.add'), () => [...variants, nextVariant(variants)], `code-${variants.length}`),
+      button(t('form.variant.add'), typed => [...typed, nextVariant(typed)], `code-${variants.length}`),
   ];
+}
+
+/** @type {(form: Form) => HTMLElement} */
+function costFields({ values: { variants } }) {
+  const cost = (key, index) =>
+    variantField(variants, index, key, t(`oneoff.${key}`), { inputmode: 'decimal', placeholder: 0 }, names.currency);
+  return h('div', { class: 'pairs' }, variants.map((_, index) => [cost('cost', index), cost('cost_per_order', index)]));
 }
 
 /** @type {(form: Form) => import('./edits.js').Draft} */
@@ -189,7 +201,11 @@ function checkedDraft(form) {
   return draftOf(form);
 }
 
-/** @type {(form: Form, error: Error, key: string) => Error} A campaign that was sent meanwhile has taken its own name. */
+/**
+ * Words the server's refusal of a name. If a scheduled campaign has gone out while its form was open, the server refuses
+ * even its unchanged name, and the manager is told that it has been sent.
+ * @type {(form: Form, error: Error, key: string) => Error}
+ */
 function nameRefusal({ id, values, first }, error, key) {
   if (error.status !== 409 || error.problem.parameter !== 'name') return error;
   return id && values.name === first.name ? new InvalidField('', t('form.gone')) : new InvalidField('name', t(key));
@@ -249,22 +265,25 @@ function formView(form) {
     [fields, panel] = [h('div', {}), h('section', { class: 'card outcome' })],
     problem = h('p', { class: 'problem', role: 'alert' }),
     tested = h('p', { class: 'small', role: 'status' }),
-    next = h('button', {}, t('edit.next'));
+    next = h('button', { class: 'primary' }, t('edit.next'));
   // A preview is of one draft, so any change withdraws it.
   const show = previewed => {
     form.previewed = previewed;
-    next.className = previewed ? 'button' : 'primary';
+    next.hidden = Boolean(previewed);
     panel.classList.toggle('unfilled', !previewed);
     panel.replaceChildren(h('h2', {}, t('edit.next')), previewed ? agreement(form, ...previewed) : small(t('form.preview.hint')));
   };
   const part = (...content) => h('div', { class: 'form-part' }, content.flat().filter(Boolean));
-  const draw = () =>
+  const draw = () => {
+    const rest = part(holdoutField(values.holdout), timingFields(form), costFields(form), measuringFields(form.defaults, values)),
+      more = Object.assign(fold(t('form.measuring'), t('form.title'), rest), { open: fields.querySelector('details')?.open });
     fields.replaceChildren(
       part(isBlank && templateField(form), inputField('name', t('oneoff.name'), { value: values.name, maxlength: 80 })),
-      part(audienceField(form), triggerField(form), timingFields(form)),
+      part(audienceField(form), triggerField(form), timeField(form)),
       part(destinationField(form), variantFields(form, redraw)),
-      part(holdoutField(values.holdout), fold(t('form.measuring'), t('form.title'), measuringFields(form.defaults, values))),
+      more,
     );
+  };
   const redraw = focus => {
     draw();
     show(null);
@@ -299,8 +318,8 @@ function formView(form) {
       if (!values.to) throw new InvalidField('to', t('form.test.nowhere'));
       tested.textContent = await sendTest(form);
     });
-  const buttons = h('div', { class: 'buttons' }, next, h('button', { type: 'button', class: 'button', onclick }, t('form.test'))),
-    node = h('form', { class: 'card', novalidate: true, oninput, onsubmit }, fields, problem, buttons, tested);
+  const buttons = h('div', { class: 'buttons' }, h('button', { type: 'button', class: 'button', onclick }, t('form.test')), next),
+    node = h('form', { class: 'card', novalidate: true, oninput, onsubmit }, fields, problem, tested, buttons);
   draw();
   show(form.previewed);
   return h('div', { class: 'compose' }, node, panel);
@@ -316,13 +335,16 @@ export default {
   },
   figures: () => true,
   render({ form }) {
+    // A refused draft refreshes the view, which must go on showing why it was refused.
+    const { lang } = document.documentElement;
+    if (!form.problem && form.lang !== lang) Object.assign(form, { lang, view: formView(form) });
     const title = form.id ? t('edit.changed', { name: form.first.name }) : t('form.title'),
-      back = h('a', { class: 'text', href: href('campaigns') }, icon('left', 12), t('nav.campaigns'));
+      back = h('p', { class: 'crumbs' }, icon('left', 12), h('a', { href: href('campaigns') }, t('nav.campaigns')));
     return h(
       'div',
       { class: 'stack' },
       h('header', {}, back, h('h1', {}, title)),
-      form.problem ? h('p', {}, t(form.problem)) : formView(form),
+      form.problem ? h('p', {}, t(form.problem)) : form.view,
     );
   },
 };

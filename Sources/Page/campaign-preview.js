@@ -7,23 +7,10 @@ import { impact } from './edits.js';
 import { caution } from './fit.js';
 import { inWords } from './meaning.js';
 import { quietNotice } from './one-off.js';
-import { outlook, playbooksOf } from './playbooks.js';
+import { outlook, playbooksOf, skips, tally } from './playbooks.js';
 import { definitionOf } from './templates.js';
 
 /** @typedef {import('./campaign-draft.js').Form} Form */
-
-/** @type {(start: [string, number], losses: [string, number][], rest: number) => HTMLElement} A subtraction. */
-function tally(start, losses, rest) {
-  const row = ([label, n], sign = '') => h('div', {}, h('dt', {}, label), h('dd', {}, sign + num(n)));
-  return h('dl', { class: 'tally' }, row(start), losses.map(loss => row(loss, '− ')), row([t('reach.actions'), rest]));
-}
-
-/** @type {(skipped: Object<string, number>, cap: ?Object) => [string, number][]} Consent and a cap always have a row. */
-function skips(skipped, cap) {
-  const others = Object.keys(skipped).filter(reason => !['consent', 'again', 'cap'].includes(reason)),
-    reasons = [...others, 'consent', skipped.again && 'again', cap && 'cap'].filter(Boolean);
-  return reasons.map(reason => [t(reason === 'condition' ? 'tally.outside' : `skipped.${reason}`), skipped[reason] ?? 0]);
-}
 
 /** @type {(cap: ?{times: number, days: number}) => string} */
 function capInWords(cap) {
@@ -32,15 +19,16 @@ function capInWords(cap) {
   return t('cap.set', { n: cap.times, x: period });
 }
 
-/** @type {(preview: Object, once: string) => Array} */
-function oneOffReach({ audience: [counts], cap }, once) {
+/** @type {(preview: Object, once: string, typed: {name: string, code: string}[]) => Array} */
+function oneOffReach({ audience: [counts], cap }, once, typed) {
   const { left_out: consent, capped, held_out: held, sharing_inbox: shared, recipients, arms } = counts,
     skipped = skips({ consent, cap: capped + (counts.capped_by_sender ?? 0) }, cap),
-    losses = [...skipped, [t('reach.held_out'), held], shared && [t('tally.inbox'), shared]],
-    variants = arms.map(({ name, reached }) => name + t('colon') + num(reached)).join(t('comma'));
+    losses = [...skipped, [t('reach.held_out'), held - counts.capped_held_out], shared && [t('tally.inbox'), shared]],
+    offer = index => t('aside', { x: typed[index]?.code || t('tally.no.code') }),
+    variants = arms.map(({ name, reached }, index) => name + offer(index) + t('colon') + num(reached)).join(t('comma'));
   return [
     h('h3', {}, once === 'now' ? t('tally.now') : t('tally.later', { day: day(once), time: clock(once), zone: names.zone })),
-    tally([t('tally.selected'), consent + capped + held + recipients], losses.filter(Boolean), counts.reached),
+    tally([t('tally.selected'), consent + held + recipients], losses.filter(Boolean), counts.reached),
     arms.length > 1 && small(t('tally.variants', { x: variants })),
     small(capInWords(cap), ' ', t(once === 'now' ? 'tally.final' : 'tally.scheduled')),
     counts.capped_by_sender === null && caution(t('tally.upper')),
@@ -51,10 +39,8 @@ function oneOffReach({ audience: [counts], cap }, once) {
 
 /** @type {(preview: Object, isNew: boolean) => Array} A paused playbook has no reach. */
 function playbookReach({ reach: [reach], cap }, isNew) {
-  const figures = ({ triggered, skipped, held_out: held, actions }) =>
-    tally([t('reach.triggered'), triggered], [...skips(skipped, cap), [t('reach.held_out'), held]], actions);
   return [
-    reach ? outlook(reach, figures) : h('p', {}, t('playbook.paused')),
+    reach ? outlook(reach, cap) : h('p', {}, t('playbook.paused')),
     small(isNew && [t('playbook.from.now'), ' '], capInWords(cap)),
   ];
 }
@@ -83,11 +69,12 @@ function cautions({ edits, id, corrects, base, values }, changes, preview) {
 
 /** @type {(form: Form, draft: import('./edits.js').Draft, preview: Object) => Array} */
 export function previewOf(form, draft, preview) {
-  const [{ name, definition }] = draft.changes,
+  const [{ definition }] = draft.changes,
+    [{ name }] = preview.changes,
     { once } = definition.trigger,
     destinations = new Set(variantsOf(definition).flatMap(({ arm }) => arm.to ?? definition.to ?? []));
   return [
-    once ? oneOffReach(preview, once) : playbookReach(preview, !form.id),
+    once ? oneOffReach(preview, once, form.values.variants) : playbookReach(preview, !form.id),
     destinations.size > 0 && small(t('form.id', { to: [...destinations].map(ownName).join(t('comma')), name })),
     cautions(form, draft.changes, preview),
     impact(preview),

@@ -1,6 +1,6 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
-import { names, ask, href, isFiles, knownUntil, scope, Refusal } from './api.js';
-import { h, t, small, about, icon, card, table, num, pct, money, day, clock, playbookName } from './ui.js';
+import { ask, href, isFiles, knownUntil, scope, Refusal } from './api.js';
+import { h, t, small, about, icon, card, heading, menu, table, num, pct, money, day, clock, playbookName } from './ui.js';
 import { audience } from './audience.js';
 import { variantsOf } from './campaign-draft.js';
 import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
@@ -8,23 +8,17 @@ import { campaignTools, formLink, mayEditCampaigns } from './one-off.js';
 import { loadEdits, mayManage } from './edits.js';
 import { playbookControls, playbooksOf, reachFigures } from './playbooks.js';
 import { editNotices } from './rule-edits.js';
-import { armFigures, armName, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
+import { armName, figuresTable, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 
 /** @typedef {import('./uplift.js').Campaign} Campaign */
 
 const REACH_MAX_AGE_MS = 300000;
 
-/** @type {() => ?string} A playbook that this shop's configuration accepts, or null if it has no warning. */
-function examplePlaybook() {
-  const warning = names.warnings.find(({ name }) => name === 'overdue') ?? names.warnings[0];
-  return warning ? `playbooks:\n  - name: win_back\n    trigger: { warning: ${warning.name} }\n    holdout: 50%` : null;
-}
-
 /** @type {(...sentences: *) => string} Joins the sentences that are given. */
 const paragraph = (...sentences) => sentences.filter(Boolean).join(' ');
 
-/** @type {(current: Campaign[]) => HTMLElement} */
-function headline(current) {
+/** @type {(current: Campaign[], action: *) => HTMLElement} */
+function headline(current, action) {
   const list = new Intl.ListFormat(document.documentElement.lang),
     judged = verdict => current.filter(campaign => verdictOf(campaign) === verdict),
     paying = judged('pays');
@@ -42,12 +36,7 @@ function headline(current) {
       ...['costs', 'broken', 'no_useful_effect', 'inconclusive', 'too_early'].map(sentence),
       current.length && current.every(campaign => campaign.verdict === null) && t('summary.uncontrolled'),
     );
-  return h(
-    'header',
-    {},
-    h('h1', {}, sentence('pays') || t(isOpen ? 'summary.open' : 'summary.none')),
-    h('p', { class: 'lead' }, lead),
-  );
+  return heading(sentence('pays') || t(isOpen ? 'summary.open' : 'summary.none'), lead, action);
 }
 
 /** @type {(campaign: Campaign, isCurrent: boolean) => ?HTMLElement} What the verdict means, and what to do. */
@@ -58,6 +47,7 @@ function explanation(campaign, isCurrent) {
   if (entered && campaign.unmeasurable === entered) return warning(t('explanation.unmeasurable'));
   if (problem) return warning(t(`problem.${problem}`));
   if (campaign.comparison === 'before_after') return warning(t('difference.warning'));
+  if (verdict === 'pays') return null;
   if (verdict !== 'too_early') return h('p', {}, t(`explanation.${verdict}`));
   if (!entered) return campaign.selection?.trigger?.once ? null : h('p', {}, t('explanation.empty'));
   if (!measured) return h('p', {}, t('explanation.unmeasured'));
@@ -81,9 +71,10 @@ function nextResult(time) {
 }
 
 /** @type {(campaign: Campaign) => HTMLElement} How far the measuring is. */
-function progress({ entered, measured, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
+function progress({ entered, measured, waiting, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
   const words = paragraph(
     t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n }) }),
+    measured && waiting && t('campaign.waiting', { n: waiting }),
     unmeasurable && t('campaign.unmeasurable', { n: unmeasurable }),
     shared && t('campaign.shared', { n: shared }),
     next && nextResult(next),
@@ -120,12 +111,12 @@ function skips(skipped, title, owner) {
   return fold(title + total, owner, table(columns, rows, { caption: title, kind: 'plain' }));
 }
 
-/** @type {(campaign: Campaign, owner: string, isCurrent: boolean) => Array} */
-const results = (campaign, owner, isCurrent) => [
-  explanation(campaign, isCurrent),
-  campaign.entered > 0 && groupsTable(campaign),
-  campaign.measured > 0 && campaign.arms.map(arm => armFigures(campaign, arm)),
-  campaign.entered > 0 && progress(campaign),
+/** @type {(campaign: Campaign, isCurrent: boolean) => Array} */
+const results = (campaign, isCurrent) => [explanation(campaign, isCurrent), campaign.entered > 0 && groupsTable(campaign)];
+
+/** @type {(campaign: Campaign, owner: string) => Array} */
+const details = (campaign, owner) => [
+  campaign.entered > 0 && [figuresTable(campaign), progress(campaign)],
   tierBreakdown(campaign, owner),
   skips(campaign.skipped, t('skipped.title'), owner),
 ];
@@ -138,7 +129,7 @@ function reach(name, version) {
   if (reachCache.version !== version || Date.now() - reachCache.at > REACH_MAX_AGE_MS)
     Object.assign(reachCache, { version, at: Date.now(), response: ask('playbooks/reach') });
   const title = h('h3', {}, t('reach.title')),
-    node = h('div', { class: 'arm reach' }, title, small(t('loading')));
+    node = h('div', { class: 'reach' }, title, small(t('loading')));
   const show = ({ estimate, playbooks }) => {
     const found = playbooks.find(playbook => playbook.name === name);
     if (!found) return node.remove();
@@ -155,7 +146,7 @@ function reach(name, version) {
 /** @type {(definition: Object) => ?HTMLElement} What tells the variants apart. */
 function offers(definition) {
   const variants = variantsOf(definition),
-    words = variants.map(({ name, code }) => `${armName(name)}${t('aside', { x: code || '–' })}`).join(t('comma'));
+    words = variants.map(({ name, code }) => armName(name) + (code && t('aside', { x: code }))).join(t('comma'));
   if (variants.length < 2 || !variants.some(({ code }) => code)) return null;
   return h('p', { class: 'audience' }, h('b', {}, t('setting.arms'), t('colon')), words);
 }
@@ -167,38 +158,41 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
     isInUse = status === 'running' || playbooksOf(edits).some(each => each.name === id),
     isSentOnce = Boolean(selection?.trigger?.once);
   const tools = current && campaignTools(entered ? current : (earlier[0] ?? current), isInUse),
-    wasStopped = isSentOnce && definition && !isInUse && status !== 'sent',
+    wasStopped = isSentOnce && definition && !isInUse && status !== 'sent' && !content.isCorrected,
     label = [t('playbook.correct'), h('span', { class: 'sr' }, t('aside', { x: name }))],
-    correction = wasStopped && mayManage() && h('a', { class: 'button', href: formLink({ correct: id }) }, label);
-  const tags = [
-    status && h('span', { class: `tag status ${status}` }, t(`campaign.status.${status}`)),
-    entered > 0 && (verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag'))),
-  ];
+    correction = wasStopped && mayManage() && h('a', { class: 'button', href: formLink({ correct: id }) }, label),
+    { notice, urgent, others } = playbookControls(edits, id);
+  const since = status === 'running' && current.first_entry_at,
+    dates = since ? t('campaign.since', { day: day(since) }) : current && entryDates(current),
+    state = h('span', { class: `status ${status ?? ''}` }, t(status ? `campaign.status.${status}` : `kind.${kind}`)),
+    verdict = entered > 0 && (verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')));
   const phase = campaign => {
     const title = t('campaign.phase', { days: entryDates(campaign) }),
-      content = results(campaign, `${name}, ${title}`, false);
+      content = [results(campaign, false), details(campaign, `${name}, ${title}`)];
     return fold([title, verdictTag(verdictOf(campaign))], name, h('div', { class: 'phase' }, content));
   };
+  const variants = definition && offers(definition),
+    folded = [entered > 0 && variants, current && details(current, name), status === 'running' && !measured && reach(id, version), earlier.map(phase)];
   return card(
     {
       kind: 'campaign',
       title: h('bdi', {}, playbookName(name)),
-      note: [t(`kind.${isSentOnce ? 'one_off' : kind}`), current && entryDates(current)].filter(Boolean).join(' · '),
-      more: h('span', { class: 'tags' }, tags),
+      note: [state, dates],
+      more: h('div', { class: 'tags' }, verdict, menu(playbookName(name), others, tools)),
     },
     audience({ kind, selection }),
-    definition && offers(definition),
+    !entered && variants,
     matching > 0 && h('p', { class: 'matching' }, t('campaign.matching', { n: matching })),
     statusNotes(content, quietUntil),
-    current && results(current, name, true),
-    status === 'running' && !measured && reach(id, version),
-    earlier.map(phase),
-    playbookControls(edits, id, correction ? [correction, tools] : tools),
+    notice,
+    current && results(current, true),
+    (urgent || correction) && h('div', { class: 'buttons' }, urgent, correction),
+    folded.flat(2).some(Boolean) && fold(t('campaign.details'), name, folded),
   );
 }
 
-/** @type {(example: ?string, buttons: *) => HTMLElement} */
-const howToStart = (example, buttons) =>
+/** @type {(buttons: *) => HTMLElement} */
+const howToStart = buttons =>
   h(
     'section',
     { class: 'notice' },
@@ -207,11 +201,10 @@ const howToStart = (example, buttons) =>
     h('p', {}, t('start.why')),
     buttons || h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
     !buttons && mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
-    example && [h('p', {}, t('start.playbook')), h('pre', { tabindex: 0 }, example)],
   );
 
 /** @type {(customer: Object) => ?HTMLElement} Where a customer is in each playbook, and what comes next. */
-export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
+export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [], playbooks_past: past = [] }) {
   const item = (at, playbook, ...sentences) => {
     const link = h('a', { class: 'text', href: href('campaigns') }, playbookName(playbook));
     return h('li', {}, h('time', {}, day(at)), h('div', {}, link, h('p', {}, paragraph(...sentences))));
@@ -221,6 +214,7 @@ export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [] }) {
     const end = until && t(`trial.${state}.until`, { day: day(until), time: clock(until) });
     return item(since, playbook, t(`trial.${state}`), end, group(arm));
   });
+  present.unshift(...past.map(({ playbook, since }) => item(since, playbook, t('trial.past'))));
   const future = ahead.map(({ at, playbook, event, arm, reason }) =>
     item(
       at,
@@ -241,22 +235,25 @@ export default {
   every: 60000,
   async load({ q }) {
     const [edits, answer] = [await loadEdits(), await ask('campaigns', { where: scope(q) })],
-      cards = cardsOf(answer, edits);
+      hasOneOff = answer.campaigns.some(({ selection }) => selection?.trigger?.once),
+      // Only the sender knows what it has skipped. Without its answer, such messages count as unconfirmed.
+      status = hasOneOff ? await ask('status').catch(() => null) : null,
+      cards = cardsOf(answer, edits, status?.delivery);
     return { ...answer, edits, cards, isChanging: cards.some(isChanging) };
   },
   figures: () => true,
   render(answer) {
     const { campaigns, cards, edits } = answer,
-      launch = h('a', { class: 'primary', href: formLink() }, icon('campaigns', 14), t('form.title')),
-      buttons = mayManage() && [editNotices(edits, 'playbook'), h('div', { class: 'buttons launch' }, launch)];
-    if (!cards.length) return howToStart(buttons ? null : examplePlaybook(), buttons);
+      launch = mayManage() && h('a', { id: 'launch', class: 'primary', href: formLink() }, t('form.title')),
+      notices = mayManage() && editNotices(edits, 'playbook');
+    if (!cards.length) return howToStart(launch && [notices, launch]);
     const shown = cards.filter(({ phases }) => !phases.some(({ entered, matching }) => entered && matching === 0)),
       hidden = cards.length - shown.length;
     return h(
       'div',
       { class: 'stack' },
-      headline(shown.flatMap(({ phases }) => phases.slice(0, 1))),
-      buttons,
+      headline(shown.flatMap(({ phases }) => phases.slice(0, 1)), launch),
+      notices,
       hidden > 0 && small(t('campaign.hidden', { n: hidden })),
       shown.map(each => campaignCard(each, answer)),
       about(t('campaign.method'), campaigns.map(assumptions)),

@@ -1,6 +1,6 @@
-// What changed lately: of everybody, or of one customer.
+// What changed about one customer, and when.
 import { names } from './api.js';
-import { dated, h, t, card, happening, isRepetition, moment, nameOf, person, strongest } from './ui.js';
+import { dated, h, t, card, happening, isRepetition, moment, strongest } from './ui.js';
 import { originDetails, originOf, originTag } from './reconstruction.js';
 
 // Since when something is known of the past.
@@ -23,18 +23,14 @@ export const worthShowing = (rows, open = []) =>
 // What one order, or one midnight, changed about somebody stands together.
 function together(rows) {
   const groups = new Map();
-  for (const row of rows) {
-    const key = `${row.at} ${row.customer_id}`;
-    groups.set(key, [...(groups.get(key) ?? []), row]);
-  }
+  for (const row of rows) groups.set(row.at, [...(groups.get(row.at) ?? []), row]);
   const place = row => (row.ladder ? names.ladders.findIndex(l => l.name === row.ladder) : -1);
   return [...groups.values()].map(group => worthShowing(group).sort((a, b) => place(a) - place(b)));
 }
 
-// `most`: so many entries are shown.
-export function changes({ rows, reconstruction }, now, { title, note, most, isOne }) {
+export function changes({ rows, reconstruction, since }, now) {
   if (!rows.length) return null;
-  const groups = together(rows).slice(0, most),
+  const groups = together(rows),
     origins = groups.map(group => originOf(group.find(row => row.estimated) ?? group[0])),
     // An origin that all entries share is marked once, on the card.
     isMixed = new Set(origins).size > 1,
@@ -47,7 +43,6 @@ export function changes({ rows, reconstruction }, now, { title, note, most, isOn
       'li',
       {},
       h('time', { datetime: first.at }, moment(first.at, now)),
-      isOne ? null : person(first.customer_id, false, nameOf(first)),
       h(
         'div',
         {},
@@ -56,8 +51,8 @@ export function changes({ rows, reconstruction }, now, { title, note, most, isOn
       h('span', { class: 'quiet-text' }, cause(first), isMixed ? originTag(origins[i]) : null),
     );
   return card(
-    { title, note, kind: 'changes', more: isMixed ? null : originTag(origins[0]) },
-    h('ol', { class: `feed ${isOne ? 'of-one' : ''}` }, groups.map(entry)),
-    isOne ? originDetails(reconstruction, origins) : null,
+    { title: t('happened'), note: begun(since), kind: 'changes', more: isMixed ? null : originTag(origins[0]) },
+    h('ol', { class: 'feed' }, groups.map(entry)),
+    originDetails(reconstruction, origins),
   );
 }

@@ -1,6 +1,23 @@
 // Charts as plain SVG. What can be opened in them is a link for the mouse; the table beside each chart has the same for the keyboard.
 import { behind } from './api.js';
-import { h, s, t, icon, num, money, roundMoney, dated, monthName, rungName, ordered, colour, mark, tip, DAY } from './ui.js';
+import {
+  h,
+  s,
+  t,
+  icon,
+  num,
+  money,
+  roundMoney,
+  dated,
+  monthName,
+  rungName,
+  ordered,
+  colour,
+  mark,
+  tip,
+  DAY,
+  pct,
+} from './ui.js';
 import { originOf, originTag } from './reconstruction.js';
 
 export const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
@@ -58,26 +75,6 @@ export function round(most) {
   return [1, 1.5, 2, 3, 4, 5, 6, 8, 10].map(x => x * power).find(x => x >= most) ?? power * 10;
 }
 
-// A figure's last weeks, beside it.
-export function spark(values) {
-  const series = values.slice(values.findIndex(x => x !== null)),
-    known = series.filter(x => x !== null);
-  if (known.length < 3 || series.at(-1) === null || !known.some(Boolean)) return null;
-  const [width, height] = [60, 24],
-    low = Math.min(...known),
-    span = Math.max(...known) - low || 1,
-    points = series.map((x, i) =>
-      x === null ? null : [2 + (i * (width - 6)) / (series.length - 1), 3 + (1 - (x - low) / span) * (height - 6)],
-    ),
-    [x, y] = points.at(-1);
-  return s(
-    'svg',
-    { class: 'spark', width, height, viewBox: `0 0 ${width} ${height}`, 'aria-hidden': 'true' },
-    s('path', { d: lines(points) }),
-    s('circle', { cx: x, cy: y, r: 2.4 }),
-  );
-}
-
 /**
  * Draws the revenue of each day of a period, over that of the period it is compared with.
  * @type {(label: string, periods: {key: string, from: string, values: number[]}[]) => HTMLElement}
@@ -85,7 +82,7 @@ export function spark(values) {
 export function revenueByDay(label, periods) {
   const most = round(Math.max(...periods.flatMap(({ values }) => values))),
     length = Math.max(...periods.map(({ values }) => values.length)),
-    [height, top, bottom] = [124, 6, 104],
+    [height, top, bottom] = [190, 6, 170],
     date = ({ from }, i, hasYear) => dated(new Date(Date.parse(from) + i * DAY).toISOString().slice(0, 10), hasYear);
   return plot(height, label, width => {
     const left = Math.max(...[most, most / 2].map(value => wide(roundMoney(value)))) + 10,
@@ -175,6 +172,8 @@ export function trend({ ladder, points, versions }) {
         h('div', { class: 'tip-row' }, mark(ladder, name), rungName(ladder, name), h('b', {}, amount(point, name)));
       tip(e.clientX, e.clientY, h('strong', {}, dated(point.day), ' ', originTag(originOf(point))), rungs.map(row));
     };
+    // The tiers' names are beside the right edge.
+    const isLate = ({ day }) => x(day) > width / 2;
     return [
       bands,
       [0, 0.5, 1].map(part => [
@@ -194,10 +193,10 @@ export function trend({ ladder, points, versions }) {
           : text(x(day), bottom + 33, day.slice(0, 4), { class: 'middle value' }),
       ]),
       versions
-        .filter(v => !v.refit && Date.parse(v.day) > begin)
+        .filter(v => !v.refit && !v.keeps_tiers && Date.parse(v.day) > begin)
         .map(v => [
           s('line', { class: 'version', x1: x(v.day), x2: x(v.day), y1: 4, y2: bottom }),
-          text(x(v.day) + 5, top + 14, t('trend.rules')),
+          text(x(v.day) + (isLate(v) ? -5 : 5), top + 14, t('trend.rules'), { class: isLate(v) ? 'end' : null }),
         ]),
       rungs.map(name => {
         const of = points.map(p => (p.customers[name] === null ? null : [x(p.day), y(p.customers[name])]));
@@ -370,4 +369,51 @@ export function arrowKeys(grid) {
     if (least < Infinity) links[distances.indexOf(least)].focus();
   });
   return grid;
+}
+
+/**
+ * Draws each tier's share of the customers as a ring.
+ * @param {string} ladder
+ * @param {{rung: string, count: number, link: ?string}[]} rows The tiers, from best to worst.
+ * @returns {HTMLElement}
+ */
+export function ring(ladder, rows) {
+  const [SIZE, THICKNESS, GAP] = [150, 24, 1.5],
+    total = rows.reduce((sum, row) => sum + row.count, 0),
+    filled = rows.filter(row => row.count),
+    label = filled.map(row => `${rungName(ladder, row.rung)} ${pct(row.count / total)}`).join(t('comma')),
+    radius = (SIZE - THICKNESS) / 2,
+    around = 2 * Math.PI * radius;
+  return plot(SIZE, label, width => {
+    const [cx, cy] = [width / 2, SIZE / 2];
+    let start = 0;
+    const slice = ({ rung, count, link }) => {
+      const length = (count / total) * around,
+        offset = start;
+      start += length;
+      const words = [
+        h('strong', {}, rungName(ladder, rung)),
+        h('div', {}, t('n.customers', { n: count }), t('aside', { x: pct(count / total, 1) })),
+      ];
+      return s(
+        'a',
+        { href: link, tabindex: -1, class: `slice ${colour(ladder, rung)}`, ...explain(...words) },
+        s('circle', {
+          cx,
+          cy,
+          r: radius,
+          'stroke-width': THICKNESS,
+          // A tiny tier stays visible.
+          'stroke-dasharray': `${filled.length > 1 ? Math.max(1, length - GAP) : length} ${around}`,
+          'stroke-dashoffset': -offset,
+          transform: `rotate(-90 ${cx} ${cy})`,
+        }),
+      );
+    };
+    return [
+      filled.map(slice),
+      text(cx, cy + 2, num(total), { class: 'middle value total' }),
+      text(cx, cy + 20, t('people'), { class: 'middle' }),
+    ];
+  });
 }

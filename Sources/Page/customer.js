@@ -2,14 +2,12 @@
 import { names, session, ask, href, outside, days, knownUntil } from './api.js';
 import {
   h,
-  s,
   t,
   small,
   rich,
   icon,
   about,
   card,
-  rung,
   rungName,
   ladderName,
   warningName,
@@ -20,127 +18,33 @@ import {
   mark,
   num,
   money,
-  exactMoney,
-  pct,
   ago,
   day,
   happening,
-  month,
-  calendar,
   lastDay,
   nameOf,
-  tip,
-  DAY,
+  heading,
+  warningTag,
+  fineMoney,
+  sections,
 } from './ui.js';
-import { plot, text, wide } from './charts.js';
 import { playbooksCard } from './campaigns.js';
-import { begun, changes, worthShowing } from './changes.js';
+import { changes, worthShowing } from './changes.js';
 import { tolerance } from './delays.js';
 import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
-import { callsCard } from './outcome.js';
-import { orderValues, portraitCards, refusalsOf, tagsOf } from './portrait.js';
-import { rhythm, riskCard, scoreNotes, scoresCard } from './risk.js';
-
-const refundedOrders = c => c.orders_kept.filter(o => o.refunded).length;
+import { callsCard, recordButton } from './outcome.js';
+import { orderValues, portraitCards, refusalsOf, contactLinks, preferencesCard, tagNames } from './portrait.js';
+import { rhythm, riskCard, scoreNotes, scoresCard, riskText } from './risk.js';
 
 const strongestOf = alerts => alerts.find(a => a.warning === strongest(alerts.map(each => each.warning)));
+const openWarnings = c => c.alerts.filter(a => a.active).map(a => a.warning);
 const openWarning = c => strongestOf(c.alerts.filter(a => a.active));
-
-// The orders behind him, and the rungs ahead if he stays silent.
-function life(c, ladder) {
-  const moves = c.ahead.filter(x => x.ladder === ladder),
-    now = Date.parse(c.as_of),
-    oldest = Date.parse(c.orders_kept.at(-1)?.at ?? c.as_of),
-    from = Math.min(now - 30 * DAY, oldest - 3 * DAY),
-    behind = now - from;
-  const to =
-      now +
-      Math.min(
-        Math.max(behind, 30 * DAY),
-        Math.max(30 * DAY, ...moves.slice(0, 4).map(x => (Date.parse(x.at) - now) * 1.15)),
-      ),
-    most = Math.max(...c.orders_kept.map(o => +o.amount), 1);
-  const ground = 118,
-    band = 134;
-  const refunded = refundedOrders(c),
-    label = t(refunded ? 'life.label.refunded' : 'life.label', { n: c.orders_kept.length, refunded });
-  return plot(210, label, width => {
-    const x = ms => 1 + ((ms - from) / (to - from)) * (width - 2),
-      today = x(now),
-      months = [];
-    for (let at = from; at < to; at += DAY) if (calendar(at).day === 1) months.push(at);
-    const rare = Math.ceil((months.length * 34) / width);
-    const stays = [{ at: now, to: c[ladder] }, ...moves.map(f => ({ at: Date.parse(f.at), to: f.to }))];
-    return [
-      s('rect', { x: today, y: 0, width: width - today, height: 172, class: 'ahead' }),
-      s('line', { x1: 0, x2: width, y1: ground, y2: ground, class: 'ground' }),
-      months.map((at, i) =>
-        s(
-          'g',
-          {},
-          s('line', { x1: x(at), x2: x(at), y1: 172, y2: 177, class: 'ground' }),
-          i % rare === 0 && x(at) < width - 34
-            ? [
-                text(x(at) + 4, 189, month(at)),
-                i && calendar(months[i - rare]).year === calendar(at).year
-                  ? null
-                  : text(x(at) + 4, 204, String(calendar(at).year), { class: 'value' }),
-              ]
-            : null,
-        ),
-      ),
-      c.orders_kept.map(o => {
-        const at = x(Date.parse(o.at)),
-          y = ground - 12 - Math.sqrt(Math.max(0, +o.amount) / most) * 76;
-        return s(
-          'g',
-          {
-            class: `stem ${o.refunded ? 'refunded' : ''}`,
-            onpointermove: e =>
-              tip(
-                e.clientX,
-                e.clientY,
-                h('strong', {}, exactMoney(o.amount)),
-                h('div', {}, day(o.at), o.refunded ? ` · ${t('refunded')}` : ''),
-              ),
-            onpointerleave: () => tip(),
-          },
-          s('line', { x1: at, x2: at, y1: ground, y2: y }),
-          s('circle', { cx: at, cy: y, r: 3.6 }),
-          s('rect', { x: at - 6, y: y - 8, width: 12, height: ground - y + 8, class: 'hit' }),
-        );
-      }),
-      stays.map((stay, i) => {
-        const a = x(stay.at),
-          b = Math.min(width - 1, x(stays[i + 1]?.at ?? to)),
-          words = rungName(ladder, stay.to);
-        return b - a < 2
-          ? null
-          : s(
-              'g',
-              {},
-              s('rect', {
-                x: a + 0.75,
-                y: band,
-                width: Math.max(0.5, b - a - 1.5),
-                height: 22,
-                rx: 3,
-                class: `soft ${colour(ladder, stay.to)}`,
-              }),
-              b - a > wide(words) + 16 ? text(a + 9, band + 15, words, { class: 'segment' }) : null,
-            );
-      }),
-      s('line', { x1: today, x2: today, y1: 0, y2: 172, class: 'today' }),
-      width - today > 110 ? text(today + 7, 13, t('life.ahead'), { class: 'segment' }) : null,
-    ];
-  });
-}
 
 const marginOf = ladder => names.ladders.find(l => l.name === ladder)?.margin;
 
 // The rung he is on, or for him who meets no rule, that; and what the next better one takes.
-function why(stand, isFirst, { fit, as_of: now }) {
+function why(stand, isFirst, { fit }) {
   const own = stand.rungs.find(r => r.rung === stand.rung),
     order = ordered(stand.ladder),
     better = order
@@ -197,11 +101,11 @@ function orders(c) {
         o.refunded ? h('span', { class: 'tag' }, t('refunded')) : null,
         o.values && orderValues(o.values),
       ),
-      h('td', { class: 'num' }, exactMoney(o.amount)),
+      h('td', { class: 'num' }, fineMoney(o.amount)),
     );
   const list = some =>
     h('table', { class: 'plain' }, h('caption', { class: 'sr' }, t('orders.kept')), h('tbody', {}, some.map(row)));
-  const [first, others] = [c.orders_kept.slice(0, 6), c.orders_kept.slice(6)];
+  const [first, others] = [c.orders_kept.slice(0, 4), c.orders_kept.slice(4)];
   if (!others.length) return list(first);
   return [
     list(first),
@@ -221,7 +125,7 @@ function title(c, ladder) {
   if (c.orders_total === 0 && !c.orders_kept.length && names.attributes?.length) return t('customer.no.order');
   if (c.orders_total === 0)
     return t(c.orders_kept.length || !names.has_clicks ? 'customer.refunded' : 'customer.prospect');
-  if (!ladder) return h('bdi', {}, c.customer_id);
+  if (!ladder) return null;
   const next = fall(c, ladder),
     tier = h('span', { class: `name ${colour(ladder, c[ladder])}` }, rungName(ladder, c[ladder]));
   // There is no downgrade to rule out for a customer on the worst rung.
@@ -240,33 +144,24 @@ function merges(c) {
   ];
 }
 
-function who(c, ladder, others) {
+function who(c, ladder) {
   const link = outside(c.customer_id),
-    worst = openWarning(c),
-    raised = worst && h('span', { class: 'tag warned' }, warningName(worst.warning)),
-    crumbs = [h('a', { href: href('customers') }, t('nav.customers')), icon('right', 12)],
-    stands = others.map(o => ` · ${ladderName(o.ladder)}: ${rungName(o.ladder, o.rung)}`);
-  return h(
-    'header',
-    { class: 'who' },
+    back = h('a', { href: href('customers') }, t('nav.customers')),
+    background = [t('customer.since', { day: day(c.first_seen, true) }), ...tagNames(c)].join(' · '),
+    standing = [ladder && mark(ladder, c[ladder]), ' ', title(c, ladder), h('span', { class: 'aside' }, background)];
+  return heading(
     h(
       'div',
       {},
-      h(
-        'p',
-        { class: 'crumbs' },
-        crumbs,
-        h('b', {}, h('bdi', {}, nameOf(c) ?? c.customer_id)),
-        nameOf(c) && h('bdi', {}, c.customer_id),
-        raised,
-        refusalsOf(c),
-        tagsOf(c),
-      ),
-      h('h1', {}, ladder ? mark(ladder, c[ladder]) : null, h('span', {}, title(c, ladder))),
-      h('p', { class: 'lead' }, t('customer.since', { day: day(c.first_seen, true) }), stands),
+      h('p', { class: 'crumbs' }, back, icon('right', 12), nameOf(c) && h('bdi', {}, c.customer_id)),
+      h('h1', {}, h('bdi', {}, nameOf(c) ?? c.customer_id), warningTag(openWarnings(c)), refusalsOf(c)),
+      h('p', { class: 'lead standing' }, standing),
+      contactLinks(c),
       merges(c),
     ),
-    link && h('a', { class: 'primary', href: link, target: '_blank', rel: 'noreferrer' }, icon('out', 14), t('crm')),
+    null,
+    recordButton(c.customer_id, c.callHistory),
+    link && h('a', { href: link, target: '_blank', rel: 'noreferrer' }, icon('out', 14), t('crm')),
   );
 }
 
@@ -285,7 +180,10 @@ function facts(c) {
     key = `${n}d`,
     fact = (name, value, note) =>
       h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note))),
-    total = t(refundedOrders(c) ? 'total.orders.refunded' : 'total.orders', { n: c.orders_total });
+    hasRisk = c.scores?.horizon && c.orders_total > 0,
+    // A total is named only if it says more than the figure above it.
+    orders = c.orders_total !== c.orders[key] && t('total.orders', { n: c.orders_total }),
+    spend = +c.spend_total !== +c.spend[key] && t('total.spend', { x: money(c.spend_total) });
   return h(
     'section',
     { class: 'card facts' },
@@ -293,30 +191,17 @@ function facts(c) {
       'dl',
       {},
       fact(t('last.order'), ago(c.recency, c.as_of), c.orders_total > 1 && rhythm(c)),
-      fact(t('orders.in', { n }), num(c.orders[key]), total),
-      fact(t('average.order'), money(c.average_order[key]), t('in.days', { n })),
-      fact(t('spend.in', { n }), money(c.spend[key]), t('total.spend', { x: money(c.spend_total) })),
-      names.has_clicks
-        ? fact(t('clicks'), c.activity_trend === null ? '–' : pct(c.activity_trend), t('clicks.note'))
-        : null,
+      hasRisk ? fact(t('risk'), riskText(c.scores.churn_risk), t('risk.fact', { n: c.scores.horizon })) : null,
+      fact(t('orders.in', { n }), num(c.orders[key]), orders),
+      fact(t('spend.in', { n }), money(c.spend[key]), spend),
     ),
   );
 }
 
-// What happens if the customer stays silent, and the last day before their first downgrade.
-function next(c, ladder) {
-  const row = (at, words, ...more) => h('li', {}, h('time', {}, at), h('div', {}, words), more),
-    first = fall(c, ladder),
-    act = () => row(lastDay(first.at, c.as_of), h('b', {}, t('next.act')));
-  const open = c.alerts.filter(a => a.active).map(a => a.warning),
-    ahead = worthShowing(c.ahead, open);
-  const rows = ahead.flatMap(x => {
-    const then = row(day(x.at), happening(x));
-    if (x !== first) return [then];
-    const last = act();
-    last.className = 'act';
-    return [last, then];
-  });
+// What happens if the customer stays silent.
+function next(c) {
+  const row = (at, words) => h('li', {}, h('time', {}, at), h('div', {}, words)),
+    rows = worthShowing(c.ahead, openWarnings(c)).map(x => row(day(x.at), happening(x)));
   return h('ol', { class: 'next' }, rows.length ? rows : row('–', t('next.nothing')));
 }
 
@@ -369,34 +254,31 @@ export default {
         h('summary', {}, icon('right', 12), `${ladderName(o.ladder)}: `, h('b', {}, rungName(o.ladder, o.rung))),
         why(o, false, c),
       );
-    const refunded = refundedOrders(c),
-      ordersNote = refunded ? t('orders.kept.refunded', { n: refunded }) : t('orders.kept.note');
-    const left = [
-      c.ladders.map(stand => pending(stand, c)),
-      callsCard(c.customer_id, c.callHistory),
-      riskCard(c),
-      card({ title: t('next'), note: t(knownUntil ? 'next.files' : 'next.note') }, next(c, ladder)),
-      playbooksCard(c),
-      ladder && c.orders_kept.length ? card({ title: t('life'), note: t('life.note') }, life(c, ladder)) : null,
-      c.past ? changes(c.past, c.as_of, { title: t('happened'), note: begun(c.past.since), isOne: true }) : null,
-    ];
-    const right = [
+    const refunded = c.orders_kept.filter(o => o.refunded).length,
+      ordersNote = refunded > 0 && t('orders.kept.refunded', { n: refunded });
+    const reasons = [
       worst && warned(worst),
       waiting !== worst && held(waiting),
-      scoresCard(c),
-      first
-        ? card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c))
-        : null,
-      others.length ? card({ title: t('other.ladders') }, others.map(fold)) : null,
-      c.orders_kept.length ? card({ title: t('orders.kept'), note: ordersNote }, orders(c)) : null,
+      c.ladders.map(stand => pending(stand, c)),
+      first && card({ title: t('why.here', { tier: rungName(first.ladder, first.rung) }) }, why(first, true, c)),
+      others.length > 0 && card({ title: t('other.ladders') }, others.map(fold)),
     ];
+    // Whoever calls the customer needs these cards. The others are folded.
+    const columns = [
+      [c.orders_kept.length > 0 && card({ title: t('orders.kept'), note: ordersNote }, orders(c))],
+      [callsCard(c.customer_id, c.callHistory), preferencesCard(c)],
+    ].filter(cards => cards.some(Boolean));
     return h(
       'div',
       { class: 'stack' },
-      who(c, ladder, others),
+      who(c, ladder),
       facts(c),
-      portraitCards(c),
-      h('div', { class: 'columns' }, h('div', { class: 'column' }, left), h('div', { class: 'column' }, right)),
+      h('div', { class: 'columns half' }, columns.map(cards => h('div', { class: 'column' }, cards))),
+      sections({
+        why: [reasons.flat(), card({ title: t('next'), note: t(knownUntil ? 'next.files' : 'next.note') }, next(c))],
+        profile: [portraitCards(c), scoresCard(c)],
+        history: [riskCard(c), playbooksCard(c), c.past && changes(c.past, c.as_of)],
+      }),
       about(scoreNotes(c)),
     );
   },

@@ -1,6 +1,6 @@
 // Words for what decides a tier besides its own rule: earlier rules, the margin, the hold and the grace period.
 import { masked } from './api.js';
-import { t, day, ordered, pct, rungName, zh, DAY } from './ui.js';
+import { t, day, ladderName, pct, rungName, zh, DAY } from './ui.js';
 
 /**
  * @typedef {{grace: number, hold: number, margin: string}} Settings A ladder's. The durations are in ms.
@@ -21,21 +21,26 @@ export function tolerance(margin, rule) {
   return t(`margin.${side}`, { a: pct(1 - 1 / margin, 1), b: pct(margin - 1, 1) });
 }
 
-/** @type {(ladder: Settings) => string} It is empty if the ladder delays no downgrade. */
-export const delays = ({ grace, hold, margin }) =>
-  [
+/** @type {(...sentences: *) => string} */
+const paragraph = (...sentences) => sentences.filter(Boolean).join(zh() ? '' : ' ');
+
+/** @type {(ladder: Settings & {rungs: {kept?: Kept}[]}) => string} It is empty without a grace period or a margin. */
+export function delays({ grace, margin, rungs }) {
+  const n = rungs.reduce((sum, r) => sum + (r.kept?.by_margin ?? 0), 0);
+  return paragraph(
+    grace && t('rules.grace', { days: inDays(grace) }),
+    pendingMoves(rungs),
+    margin > 1 && t('rules.leeway', { n }),
+  );
+}
+
+/** @type {(ladder: Settings & {name: string, rungs: {rung: string}[]}) => string} The order, the margin and the hold. */
+export const evaluation = ({ name, rungs, margin, hold }) =>
+  paragraph(
+    ladderName(name) + t('colon') + t('rules.order', { order: rungs.map(r => rungName(name, r.rung)).join(t('comma')) }),
     margin > 1 && t('rules.margin', { x: tolerance(margin) }),
     hold && t('rules.hold', { days: inDays(hold) }),
-    grace && t('rules.grace', { days: inDays(grace) }),
-  ]
-    .filter(Boolean)
-    .join(zh() ? '' : ' ');
-
-/** @type {(ladder: {name: string, rungs: {rung: string}[]}) => string} The order in which the rules are checked. */
-export function evaluation({ name, rungs }) {
-  if (ordered(name).every((rung, i) => rung === rungs[i]?.rung)) return t('rules.order');
-  return t('rules.order.other', { order: rungs.map(r => rungName(name, r.rung)).join(t('comma')) });
-}
+  );
 
 /** @type {(ladder: {name: string, rungs: {rung: string}[]}, rung: string) => string} Ends a rung's sentence. */
 export function precedence({ name, rungs }, rung) {
@@ -45,16 +50,18 @@ export function precedence({ name, rungs }, rung) {
   return earlier.length ? t('rules.unless', { x: list.format(earlier) }) : '';
 }
 
-/** @type {(kept: ?Kept, ladder: Settings, rule: ?string) => string} It is empty if everybody on the rung qualifies. */
-export function keptSentence(kept, { grace, hold, margin }, rule) {
-  const n = kept ? kept.by_margin + kept.by_hold + kept.by_grace : 0;
-  if (!n) return '';
+/** @type {(kept: ?Kept) => number} */
+export const keptCount = kept => (kept ? kept.by_margin + kept.by_hold + kept.by_grace : 0);
+
+/** @type {(kept: ?Kept, ladder: Settings, rung: string, rule: ?string) => string} It is empty if everybody qualifies. */
+export function keptSentence(kept, { name, grace, hold, margin }, rung, rule) {
+  if (!keptCount(kept)) return '';
   const reasons = [
     kept.by_margin && t('kept.margin', { n: kept.by_margin, x: tolerance(margin, rule) }),
     kept.by_hold && t('kept.hold', { n: kept.by_hold, days: inDays(hold) }),
     kept.by_grace && t('kept.grace', { n: kept.by_grace, days: inDays(grace), day: day(kept.grace_until) }),
   ].filter(Boolean);
-  return t(reasons.length > 1 ? 'kept.several' : 'kept', { n, x: reasons.join(t('semicolon')) });
+  return t('kept', { tier: rungName(name, rung), x: reasons.join(t('semicolon')) });
 }
 
 /** @type {(key: string, waits: [number, ?string][]) => string} Each entry is a number of customers and a time. */
@@ -69,3 +76,6 @@ export const pendingMoves = rungs => waiting('moves.pending', rungs.map(r => [r.
 
 /** @type {(moves: {customers: number, effective_at: ?string}[]) => string} A draft's moves that would have to wait. */
 export const waitingMoves = moves => waiting('moves.waiting', moves.map(m => [m.customers, m.effective_at]));
+
+/** @type {typeof waitingMoves} It counts downgrades, since the page cannot tell which of them a destination gets. */
+export const waitingUpdates = moves => waiting('moves.updates', moves.map(m => [m.customers, m.effective_at]));

@@ -1,4 +1,5 @@
-// A modal form. It lies outside the view, so a refresh of the view does not disturb what is being typed.
+// The page's one modal dialog, whose forms follow each other as steps. It lies outside the view, so a refresh of the
+// view does not disturb what is being typed.
 import { Refusal } from './api.js';
 import { h, t, icon } from './ui.js';
 import { explained } from './refusals.js';
@@ -72,49 +73,77 @@ export async function attempt(form, problem, act) {
 /** @type {(target: string) => void} */
 export const download = target => h('a', { href: target, download: true }).click();
 
+/** @type {{form: HTMLFormElement, opener: ?Element, end: () => void}[]} Only the last is in the dialog. */
+const steps = [];
+
+const dialog = h('dialog', {
+  class: 'card',
+  'aria-labelledby': 'dialog-title',
+  // The event comes late, so the next form may be open by now.
+  onclose: () => dialog.open || leave(0),
+  onkeydown(event) {
+    // The page's keyboard shortcuts do not apply inside a form.
+    event.stopPropagation();
+    if (event.key !== 'Escape' || event.isComposing) return;
+    event.preventDefault();
+    leave(steps.length - 1);
+  },
+});
+addEventListener('hashchange', () => leave(0));
+
+/** @type {(count: number) => void} Ends all steps but the first `count`, which keep what was typed into them. */
+function leave(count) {
+  const ended = steps.splice(count);
+  if (!ended.length) return;
+  if (count) {
+    dialog.replaceChildren(steps.at(-1).form);
+    ended[0].opener.focus();
+  } else {
+    dialog.close();
+    dialog.remove();
+    // A refresh may have replaced the button that opened the dialog.
+    if (document.activeElement === document.body) document.getElementById('main').focus({ preventScroll: true });
+  }
+  for (const { end } of ended) end();
+}
+
 /**
- * Opens the form. It closes when `submit` succeeds, and otherwise shows the reason.
+ * Shows a form in the dialog, as the next step if one is shown already. The dialog closes when `submit` succeeds, and
+ * otherwise shows the reason.
  * @param {{title: string, text?: string, action: string, alternative?: string, fields?: HTMLElement[]}} content
  *   `alternative` labels a second action, which ignores required fields.
  * @param {(values: Object<string, string>, isAlternative: boolean) => *} submit Returning false keeps the form open.
- * @returns {HTMLDialogElement}
+ * @returns {Promise<void>} It resolves when the user has finished or left the form.
  */
 export function openDialog({ title, text, action, alternative, fields }, submit) {
   const problem = h('p', { id: 'dialog-problem', class: 'problem', role: 'alert' }),
-    close = () => dialog.close();
+    earlier = steps.length;
   const onsubmit = event => {
     event.preventDefault();
+    const [first] = steps;
     attempt(form, problem, async () => {
-      const values = Object.fromEntries(new FormData(form));
-      if ((await submit(values, Boolean(event.submitter?.formNoValidate))) !== false) close();
+      const result = await submit(Object.fromEntries(new FormData(form)), Boolean(event.submitter?.formNoValidate));
+      if (result !== false && steps[0] === first) leave(0);
     });
   };
   const form = h(
     'form',
     { onsubmit },
-    h('h2', {}, title),
+    h('h2', { id: 'dialog-title' }, title),
     text && h('p', {}, text),
     fields,
     problem,
     h(
       'div',
       { class: 'buttons' },
-      h('button', { type: 'button', class: 'button', onclick: close }, t('cancel')),
+      h('button', { type: 'button', class: 'quiet', onclick: () => leave(earlier) }, t(earlier ? 'back' : 'cancel')),
       h('button', { class: 'primary' }, action),
       alternative && h('button', { class: 'button', formnovalidate: true }, alternative),
     ),
   );
-  const onclose = () => {
-    removeEventListener('hashchange', close);
-    dialog.remove();
-    // A refresh may have replaced the button that opened the form.
-    if (document.activeElement === document.body) document.getElementById('main').focus({ preventScroll: true });
-  };
-  // The page's keyboard shortcuts do not apply inside the form.
-  const onkeydown = event => event.stopPropagation(),
-    dialog = h('dialog', { class: 'card', 'aria-label': title, onclose, onkeydown }, form);
-  addEventListener('hashchange', close);
-  document.body.append(dialog);
-  dialog.showModal();
-  return dialog;
+  const ended = new Promise(end => steps.push({ form, opener: document.activeElement, end }));
+  dialog.replaceChildren(form);
+  if (earlier) form.querySelector('[autofocus], input, select, button').focus();
+  else document.body.appendChild(dialog).showModal();
+  return ended;
 }

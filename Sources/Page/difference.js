@@ -52,8 +52,10 @@ function rows(before, after, rung) {
       });
     // What is added or removed as a whole is summarised.
     if (!(before && after) && (!hasWords || key === 'label')) return [];
-    const side = (tag, x) => x !== undefined && h(tag, {}, valueInWords(key, x)),
-      subject = [rung, hasWords ? t(`setting.${key}`) : key].filter(Boolean).join(' · ');
+    // A change to a formula, or to a part that does not apply today, shows only in the rule's text.
+    const isHidden = key === 'when' && was && is && inWords(String(was)).textContent === inWords(String(is)).textContent;
+    const side = (tag, x) => x !== undefined && h(tag, {}, isHidden ? h('code', {}, x) : valueInWords(key, x)),
+      subject = [rung, !(rung && key === 'when') && (hasWords ? t(`setting.${key}`) : key)].filter(Boolean).join(' · ');
     return [h('dt', {}, subject), h('dd', {}, side('del', was), side('ins', is))];
   });
 }
@@ -68,6 +70,8 @@ export function difference(change, _, all) {
     verb = after ? (before && kind !== 'pause' ? 'changed' : (added ?? 'added')) : (removed ?? 'removed'),
     title = h('b', {}, t(`edit.${verb}`, { name: objectName(change) })),
     list = h('dl', {}, verb !== 'ended' && rows(before, after));
-  if (all.length <= 2) return h('div', { class: 'difference' }, title, list);
+  // The rows of a ladder name their rungs.
+  const isNamed = all.length === 1 && before?.rungs && after && !differs({ ...before, rungs: [] }, { ...after, rungs: [] });
+  if (all.length <= 2) return h('div', { class: 'difference' }, !(isNamed && list.firstChild) && title, list);
   return h('details', { class: 'difference' }, h('summary', {}, icon('right', 12), title), list);
 }

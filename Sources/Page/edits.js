@@ -1,7 +1,7 @@
 // Previews, confirms and applies a change to the rules or playbooks.
-import { ask, learn, renew, session, Refusal } from './api.js';
-import { h, t, icon, labelled, note, ownName, rung, tagName } from './ui.js';
-import { keptSentence, waitingMoves } from './delays.js';
+import { names, ask, learn, renew, session, Refusal } from './api.js';
+import { h, t, icon, labelled, ladderName, note, ownName, rung, tagName } from './ui.js';
+import { waitingMoves, waitingUpdates } from './delays.js';
 import { openDialog } from './dialog.js';
 import { difference } from './difference.js';
 import { caution } from './fit.js';
@@ -65,7 +65,7 @@ export async function apply(draft, onConflict) {
 }
 
 /** @type {(change: {tag: string, entering: number, leaving: number}) => HTMLElement} */
-export const tagChange = ({ tag, entering, leaving }) =>
+const tagChange = ({ tag, entering, leaving }) =>
   h('li', {}, h('span', { class: 'tag persona' }, tagName(tag)), ' ', t('preview.tag', { a: entering, b: leaving }));
 
 /** @type {(move: {ladder: string, from: ?string, to: string, customers: number}, changes: Object[]) => HTMLElement} */
@@ -77,26 +77,31 @@ function move({ ladder, from, to, customers: n }, changes) {
   return h('li', { class: 'happening' }, from && rung(ladder, from), icon('right', 12), target, count);
 }
 
-/** @type {(kept: Object, changes: Object[]) => (HTMLElement | false)} Who would stay on a rung whose rule changes. */
-function staying(kept, changes) {
-  const { before, after } = changes.find(({ kind, name }) => kind === 'ladder' && name === kept.ladder) ?? {},
-    [was, is] = [before, after].map(ladder => ladder?.rungs.find(({ name }) => name === kept.rung)?.when);
-  return was !== is && h('p', {}, rung(kept.ladder, kept.rung), t('colon'), keptSentence(kept, kept, is));
+/**
+ * One customer can move on several ladders, so the rows have headings unless all are of the first ladder.
+ * @type {(preview: {moves: Object[], tags?: Object[]}, row: (move: Object) => HTMLElement) => HTMLElement}
+ */
+export function moveList({ moves, tags = [] }, row) {
+  const shown = moves.slice(0, MOST_MOVES),
+    ladders = [...new Set(shown.map(({ ladder }) => ladder))],
+    head = words => ladders.some(name => name !== names.ladders[0]?.name) && h('li', { class: 'moves-head' }, words),
+    rows = ladders.map(name => [head(ladderName(name)), shown.filter(({ ladder }) => ladder === name).map(row)]);
+  return h('ul', { class: 'moves' }, rows, tags.length > 0 && head(t('tags')), tags.map(tagChange));
 }
 
 /** @type {(preview: Object, draft: Draft) => Array} Who moves, and which destinations get events. */
-export function impact({ changes, moves, moved, customers, tags = [], kept = [], events, undo }) {
+export function impact({ changes, moves, moved, customers, tags = [], events, undo }) {
   if (changes.every(({ kind }) => kind === 'playbook' || kind === 'pause') && !moved) return [];
   const sent = events.filter(({ count }) => count > 0),
-    keepsGrace = ({ before, after }) => [before, after].every(ladder => parseFloat(ladder?.grace) > 0);
+    keepsGrace = ({ before, after }) => [before, after].every(ladder => parseFloat(ladder?.grace) > 0),
+    later = waitingUpdates(moves),
+    updates = (name, n) => t(later ? 'edit.events.later' : 'edit.events', { name, n, later });
   return [
     (moved > 0 || !tags.length) && h('h3', {}, t('rules.draft', { n: moved, all: customers })),
-    h('ul', { class: 'moves' }, moves.slice(0, MOST_MOVES).map(each => move(each, changes)), tags.map(tagChange)),
+    moveList({ moves, tags }, each => move(each, changes)),
     undo?.restores === false && changes.some(keepsGrace) && h('p', {}, t('edit.grace.undo')),
-    kept.map(each => staying(each, changes)),
-    waitingMoves(moves) !== '' && caution(waitingMoves(moves)),
-    sent.map(({ destination: name, count: n }) => caution(t('edit.events', { name: ownName(name), n }))),
-    !sent.length && h('p', {}, t('edit.events.none')),
+    waitingMoves(moves) !== '' && h('p', {}, waitingMoves(moves)),
+    sent.map(({ destination: name, count: n }) => caution(updates(ownName(name), n))),
   ];
 }
 
@@ -116,7 +121,7 @@ export function confirmation({ moves_too_many: movesMany, exposed_holdouts: expo
  * Shows what a draft would do, and applies it when the user agrees. Throws a Refusal if the draft is invalid.
  * @param {Draft} draft
  * @param {{title: string, action?: string, body?: (preview: Object) => *, onConflict?: () => void}} options
- * @returns {Promise<boolean>} Whether it was applied. A form whose `submit` returns this stays open on Cancel.
+ * @returns {Promise<boolean>} Whether it was applied. A form whose `submit` returns this is shown again on Back.
  */
 export async function review(draft, { title, action = t('rule.apply'), body, onConflict }) {
   const preview = await post('edits/preview', draft, onConflict);
@@ -130,7 +135,7 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
     commentField = h('label', { class: 'field' }, h('span', {}, t('edit.comment')), comment),
     fields = [summary, boxes, commentField];
   let isApplied = false;
-  const dialog = openDialog({ title, action, fields }, async ({ comment, confirm }) => {
+  await openDialog({ title, action, fields }, async ({ comment, confirm }) => {
     try {
       await apply({ ...draft, comment, confirm: Boolean(confirm) }, onConflict);
       isApplied = true;
@@ -141,7 +146,6 @@ export async function review(draft, { title, action = t('rule.apply'), body, onC
     }
     return isApplied;
   });
-  await new Promise(resolve => dialog.addEventListener('close', resolve));
   return isApplied;
 }
 

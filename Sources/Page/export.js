@@ -1,51 +1,24 @@
-// The button that exports a list as CSV, and the choice of the file's variant.
-import { url } from './api.js';
+// The link that exports a list as CSV, and the choice of the file's variant.
+import { kept, url } from './api.js';
 import { h, t, icon } from './ui.js';
+import { dropDown } from './selection.js';
 
-const VARIANTS = ['plain', 'point', 'comma'],
-  STORAGE_KEY = 'rfmd.csv';
+const VARIANTS = ['plain', 'point', 'comma'];
 
-let variant = 'plain';
-try {
-  variant = VARIANTS.find(name => name === localStorage.getItem(STORAGE_KEY)) ?? variant;
-} catch {
-  // The browser has no storage, so the choice lasts until the page is closed.
-}
-
-/** @type {(name: string) => void} */
-function choose(name) {
-  variant = name;
-  try {
-    localStorage.setItem(STORAGE_KEY, name);
-  } catch {
-    // See above.
-  }
-}
+const variant = () => VARIANTS.find(name => name === kept.get('csv')) ?? 'plain';
 
 /** @type {() => {excel: ?string}} The request parameters of the chosen variant. */
-export const formatParameters = () => ({ excel: variant === 'plain' ? null : variant });
+export const formatParameters = () => ({ excel: variant() === 'plain' ? null : variant() });
 
-/**
- * @param {string} path
- * @param {() => Object<string, ?string>} parameters It is called again on a click, because a filter may have changed.
- * @param {number} customers
- * @param {string} kind The button's class.
- * @returns {HTMLElement}
- */
-export function exportControl(path, parameters, customers, kind) {
-  const target = () => url(path, { ...parameters(), ...formatParameters() }),
-    update = () => link.setAttribute('href', target());
-  const link = h(
-    'a',
-    { class: kind, href: target(), onclick: update, download: true, title: t('csv.title', { n: customers }) },
-    icon('csv', 14),
-    t('csv', { n: customers }),
-  );
-  const onchange = event => {
-    choose(event.target.value);
-    update();
+/** @type {(path: string, parameters: Object<string, ?string>, customers: number) => HTMLElement[]} For a menu. */
+export function exportActions(path, parameters, customers) {
+  const target = () => url(path, { ...parameters, ...formatParameters() }),
+    link = h('a', { href: target(), download: true }, icon('csv', 14), t('csv', { n: customers }));
+  const choose = name => {
+    kept.set('csv', name);
+    link.href = target();
   };
-  const options = VARIANTS.map(name => h('option', { value: name, selected: name === variant }, t(`variant.${name}`))),
-    select = h('select', { 'aria-label': t('variant'), title: t('variant.note'), onchange }, options);
-  return h('div', { class: 'export' }, h('span', { class: 'select' }, select, icon('down', 14)), link);
+  const options = VARIANTS.map(name => [name, t(`variant.${name}`)]),
+    select = dropDown({ id: 'variant', title: t('variant.note') }, options, variant(), choose);
+  return [link, h('div', { class: 'row format' }, h('label', { for: 'variant' }, t('variant')), select)];
 }

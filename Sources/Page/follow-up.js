@@ -1,11 +1,11 @@
 // Shows whom to call and why: today's calls, and the whole lists behind them.
 import { names, ask, href, isFiles, may, outside, renew, scope } from './api.js';
-import { h, t, rich, icon, about, card, table, pages, note, person, named, nameOf, rung } from './ui.js';
-import { bestName, rungName, ladderName, warningName, num, pct, money } from './ui.js';
+import { h, t, rich, icon, about, table, pages, note, named, nameOf, heading, warningTag } from './ui.js';
+import { bestName, rungName, warningName, num, pct, money } from './ui.js';
 import { ago, day, dated, dayNumber, isPresent, moment } from './ui.js';
-import { exportControl } from './export.js';
-import { campaignButton } from './one-off.js';
-import { callWords, editOutcome, mayRecord, putOff, removeCall } from './outcome.js';
+import { exportActions } from './export.js';
+import { campaignActions } from './one-off.js';
+import { callButton, callWords, editOutcome, mayRecord, putOff, removeCall, writeCall } from './outcome.js';
 import { contactLinks, refusalsOf } from './portrait.js';
 import { noModel } from './fit.js';
 import { rhythm, riskText } from './risk.js';
@@ -43,11 +43,8 @@ export function reason(row, now) {
 }
 
 // A yearly buyer who is late has no spend within a year, so their usual order is what is at stake.
-export const atStake = row =>
+const atStake = row =>
   row.usual_order > 0 ? t('call.usual', { x: money(row.usual_order) }) : money(row.yearly_spend);
-
-export const chance = row =>
-  row.scores.churn_risk !== undefined && t('call.risk', { x: riskText(row.scores.churn_risk) });
 
 // A visit on the day of the last order is no news.
 function lastSeen({ last_event: seen, last_order: order }, now) {
@@ -58,7 +55,7 @@ function lastSeen({ last_event: seen, last_order: order }, now) {
 // Records a call for all colleagues.
 async function tick(id) {
   try {
-    const [call] = (await ask('calls', { id }, { done: true })).calls;
+    const [call] = (await writeCall({ id }, { done: true })).calls;
     const undo = [t('undo'), () => removeCall(id, call)];
     note(t('done.said', { id }), [t('outcome.add'), () => editOutcome(id, call)], undo);
   } catch {
@@ -71,30 +68,23 @@ function ticker(row) {
   const id = row.customer_id,
     isDone = !isOpen(row);
   const onclick = e => {
-    // A double click must neither record two calls nor undo the first.
+    // A double click must not undo the call that its first click has recorded.
     if (e.detail > 1) return null;
     if (isDone) return removeCall(id, row.done ?? row.put_off);
     // Whoever works through the list by keyboard goes on with the next one.
     e.currentTarget.closest('tr').nextElementSibling?.querySelector('.tick')?.focus();
     return tick(id);
   };
-  return h(
-    'button',
-    {
-      type: 'button',
-      class: `over tick ${isDone ? 'on' : ''}`,
-      'aria-label': t(isDone ? 'done.undo' : 'done.mark', { id }),
-      title: t(isDone ? 'done.undo.short' : 'done.mark.short'),
-      onclick,
-    },
-    icon(isDone && row.put_off ? 'wait' : 'check', 14),
-  );
+  const label = t(isDone ? 'done.undo' : 'done.mark', { id }),
+    attributes = { class: `over button tick ${isDone ? 'on' : ''}`, 'aria-label': label, onclick };
+  return callButton(id, attributes, t(isDone ? 'undo' : 'done.mark.short'));
 }
 
 function actions(row) {
-  const label = t('later.title', { id: row.customer_id }),
-    later = { type: 'button', class: 'over square', 'aria-label': label, title: label };
-  return [isOpen(row) && h('button', { ...later, onclick: () => putOff(row.customer_id) }, icon('wait')), ticker(row)];
+  const id = row.customer_id,
+    label = t('later.title', { id }),
+    later = { class: 'over square', 'aria-label': label, title: label, onclick: () => putOff(id) };
+  return [isOpen(row) && callButton(id, later, icon('wait')), ticker(row)];
 }
 
 const elsewhere = id =>
@@ -115,19 +105,24 @@ const elsewhere = id =>
 const listOf = q => ([...OPEN, ...CLOSED].includes(q.list) ? q.list : 'today');
 const selected = (list, q) => ({ ...(list === 'rising' ? { reason: 'near-top' } : { list }), where: scope(q) });
 
-function headline(x, list) {
-  const header = (title, ...lead) => h('header', {}, h('h1', {}, title), h('p', { class: 'lead' }, lead));
-  if (list !== 'today') return header(t(`list.${list}`, { n: x.shown.customers }), t(`list.${list}.note`));
+function headline(x, list, q) {
+  const selection = selected(list, q),
+    n = x.shown.customers,
+    exports = n > 0 && [
+      OPEN.includes(list) && campaignActions({ list: 'follow-up', ...selection }),
+      may('export') && exportActions('follow-up.csv', selection, n),
+    ];
+  if (list !== 'today') return heading(t(`list.${list}`, { n }), t(`list.${list}.note`), exports);
   const left = x.rows.filter(isOpen),
-    [first] = left,
-    n = x.rows.length;
-  if (!n) return header(t('follow.nobody'), t('follow.nobody.note'));
-  if (!first) return header(t('follow.done'), t('follow.done.note', { n }));
-  return header(
-    rich('follow.first', { id: person(first.customer_id, false, nameOf(first)), n: left.length }),
-    left.length < n
-      ? t('follow.progress', { done: n - left.length, n })
-      : t('follow.day', { x: money(x.shown.yearly_spend) }),
+    [first] = left;
+  if (!n) return heading(t('follow.nobody'), t('follow.nobody.note'));
+  if (!first) return heading(t('follow.done'), t('follow.done.note', { n }), exports);
+  const name = h('bdi', {}, nameOf(first) ?? first.customer_id);
+  return heading(
+    t('now.left', { n: left.length }),
+    left.length < n ? t('follow.progress', { done: n - left.length, n }) : t('follow.day', { x: money(x.shown.yearly_spend) }),
+    h('a', { href: href('customers', {}, first.customer_id) }, h('span', {}, rich('follow.first', { name }))),
+    exports,
   );
 }
 
@@ -143,7 +138,6 @@ function explanation(row, x) {
     ];
   return [
     reason(row, x.as_of),
-    warningOf(row.reason) && [' ', h('span', { class: 'tag warned' }, warningName(row.reason))],
     refusalsOf(row).map(tag => [' ', tag]),
     lastSeen(row, x.as_of),
     call && h('div', {}, `${moment(call.at, x.as_of)} · `, callWords(call)),
@@ -152,20 +146,15 @@ function explanation(row, x) {
 }
 
 function calls(rows, x, list) {
-  const [ladder] = names.ladders,
-    hasRisk = !x.fit.no_model && list !== 'rising';
+  const hasRisk = !x.fit.no_model && list !== 'rising';
   const columns = [
-    { head: t('customer'), class: 'm-a', cell: named },
-    ladder && { head: ladderName(ladder.name), class: 'hide-s hide-m', cell: r => rung(ladder.name, r[ladder.name]) },
+    { head: t('customer'), class: 'm-a', cell: r => named(r, isOpen(r) && warningTag(r.warnings)) },
     { head: t('why'), class: 'wide m-c', cell: r => explanation(r, x) },
     hasRisk && {
       head: t('risk.in', { n: x.fit.horizon }),
       num: true,
-      class: 'm-d',
-      cell: r => [
-        h('b', { class: 'hide-s' }, riskText(r.scores.churn_risk)),
-        h('span', { class: 'only-s' }, chance(r)),
-      ],
+      class: 'hide-s',
+      cell: r => riskText(r.scores?.churn_risk),
     },
     { head: t('spend.in', { n: 365 }), num: true, class: 'm-b', cell: r => h('b', {}, atStake(r)) },
     (names.customer_link || mayRecord()) && {
@@ -175,13 +164,6 @@ function calls(rows, x, list) {
     },
   ];
   return table(columns.filter(Boolean), rows, { caption: t(`tab.${list}`), kind: 'rows calls' });
-}
-
-function today(x) {
-  return [
-    ['regular', x.rows.filter(row => !isOneTime(row))],
-    ['one-time', x.rows.filter(isOneTime)],
-  ].map(([list, rows]) => rows.length > 0 && card({ title: t(`tab.${list}`) }, calls(rows, x, list)));
 }
 
 function tabs(x, q) {
@@ -229,15 +211,9 @@ export default {
     return h(
       'div',
       { class: 'stack' },
-      headline(x, list),
+      headline(x, list, q),
       tabs(x, q),
-      list === 'today' ? today(x) : h('section', { class: 'card' }, rows, pages('follow-up', q, x)),
-      h(
-        'div',
-        { class: 'with-action' },
-        n > 0 && may('export') && exportControl('follow-up.csv', () => selected(list, q), n, 'button'),
-        n > 0 && OPEN.includes(list) && campaignButton(() => ({ list: 'follow-up', ...selected(list, q) })),
-      ),
+      (n > 0 || list !== 'today') && h('section', { class: 'card' }, rows, pages('follow-up', q, x)),
       about(
         t('follow.rules'),
         t(x.fit.no_model ? 'sorted.yearly_spend' : 'sorted.priority') + t('full.stop'),

@@ -1,6 +1,6 @@
 // Find groups: the groups that `rfmd suggest` proposes, counted today, each ready to be saved as a segment.
 import { ask, href, loadSegments, segments, unscoped, Refusal } from './api.js';
-import { h, t, small, about, card, choices, icon, money, num, pct } from './ui.js';
+import { h, t, small, choices, icon, money, num, pct } from './ui.js';
 import { inWords } from './meaning.js';
 import { saveButton } from './segments.js';
 
@@ -32,17 +32,45 @@ function description({ where, customers, spend, orders, recency }) {
   ];
 }
 
-/** @type {(group: Group, index: number, revenue: number) => HTMLElement} */
-function groupCard(group, index, revenue) {
+/** @type {(group: Group, groups: Group[]) => string} How a cluster's averages compare with those of all customers. */
+function habit(group, groups) {
+  const total = key => groups.reduce((sum, each) => sum + each[key], 0),
+    isAbove = key => group[key] / group.customers > total(key) / total('customers');
+  return t(`groups.${isAbove('orders') ? 'frequent' : 'occasional'}.${isAbove('recency') ? 'quiet' : 'recent'}`);
+}
+
+/** @type {(groups: Group[]) => string[]} Clusters of one habit also get the average in which they differ most. */
+function clusterNames(groups) {
+  const figure = (key, x) =>
+    t(`groups.about.${key}`, { x: key === 'spend' ? money(x) : t('n.days', { n: Math.round(x) }) });
+  return groups.map((group, index) => {
+    const name = habit(group, groups),
+      alike = groups.filter(each => habit(each, groups) === name);
+    if (alike.length === 1) return name;
+    const averages = key => alike.map(each => each[key] / each.customers),
+      spread = key => Math.max(...averages(key)) / Math.min(...averages(key)),
+      key = spread('spend') > spread('recency') ? 'spend' : 'recency',
+      figures = averages(key).map(x => figure(key, x)),
+      x = new Set(figures).size === alike.length ? figures[alike.indexOf(group)] : t('groups.name', { n: index + 1 });
+    return name + t('aside', { x });
+  });
+}
+
+/** @type {(group: Group, name: string, revenue: number) => HTMLElement} */
+function groupRow(group, name, revenue) {
   const { where, customers, spend } = group,
     saved = segments.find(segment => segment.where === where),
     list = href('customers', { ...unscoped(), ...(saved ? { segment: saved.name } : { rule: where }) }),
     size = h('a', { class: 'text', href: list }, t('n.customers', { n: customers }));
-  return card(
-    { title: saved?.name ?? t('groups.name', { n: index + 1 }), kind: 'proposed', more: size },
-    revenue > 0 && h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })),
-    description(group),
-    h('div', { class: 'buttons' }, saved ? small(t('groups.saved')) : saveButton(where)),
+  const bar = h('span', { class: 'bar' }, h('i', { style: { width: `${(100 * spend) / revenue}%` } })),
+    share = revenue > 0 && [h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })), bar],
+    title = h('h2', {}, saved?.name ?? name);
+  return h(
+    'li',
+    { class: 'proposed' },
+    h('div', {}, title, size, share),
+    h('div', {}, description(group)),
+    saved ? small(t('groups.saved')) : saveButton(where),
   );
 }
 
@@ -62,15 +90,15 @@ export default {
   /** @type {(answer: {method: string, groups: Group[], revenue: number}) => HTMLElement} */
   render({ method, groups, revenue }) {
     const methods = METHODS.map(name => [t(`groups.${name}`), href('customers', { groups: name }), name === method]),
-      crumbs = h('p', { class: 'crumbs' }, h('a', { href: href('customers') }, t('nav.customers')), icon('right', 12)),
+      crumbs = h('p', { class: 'crumbs' }, icon('left', 12), h('a', { href: href('customers') }, t('nav.customers'))),
+      titles = method === 'kmeans' ? clusterNames(groups) : groups.map((_, index) => t('groups.name', { n: index + 1 })),
       lead = t(groups.length ? `groups.${method}.note` : 'groups.none');
     return h(
       'div',
       { class: 'stack' },
       h('header', {}, crumbs, h('h1', {}, t('groups')), h('p', { class: 'lead' }, lead)),
       h('div', {}, choices(t('groups.method'), methods)),
-      h('div', { class: 'groups' }, groups.map((group, index) => groupCard(group, index, revenue))),
-      about(groups.length > 0 && t('groups.note')),
+      groups.length > 0 && h('ol', { class: 'card' }, groups.map((group, index) => groupRow(group, titles[index], revenue))),
     );
   },
 };

@@ -1,12 +1,14 @@
 // What a rule means: as a sentence to read, or term by term with a field in the place of each of its numbers.
 import { names, masked } from './api.js';
-import { h, t, rich, rungName, ladderName, describedFeature } from './ui.js';
+import { h, t, rich, rungName, ladderName, describedFeature, exactMoney, zh } from './ui.js';
 import {
+  SILENCE,
   decidedByFit,
+  editableHorizon,
   editableStanding,
   fallInChance,
   hasModel,
-  horizonDays,
+  lateness,
   negation,
   range,
   recencyBound,
@@ -15,9 +17,9 @@ import {
 import {
   COMPARISON,
   anyOrder,
-  arithmetic,
-  isArithmetic,
+  customCondition,
   lowered,
+  opposite,
   portraitCondition,
   ruleDate,
   shareOfOrders,
@@ -75,13 +77,19 @@ function applicable(node) {
   return kids.length > 1 ? { ...node, kids } : (kids[0] ?? !decisive);
 }
 
-// Of several like bounds on recency, keeps the one that decides today.
+// Of several like bounds on recency, keeps the one that decides today. It gets the others as `outweighed`, and
+// `isLongest` says why it decides.
 function deciding({ joint, kids }) {
   const bounds = kids.map(kid => kid.span && recencyBound(kid.text)),
-    weight = ({ sign, days }) => ((sign[0] === '>') === (joint === 'and') ? days : -days),
+    isLongest = ({ sign }) => (sign[0] === '>') === (joint === 'and'),
+    weight = bound => (isLongest(bound) ? bound.days : -bound.days),
     isOutweighed = (own, i) =>
       bounds.some((other, j) => other?.sign === own.sign && (weight(other) - weight(own) || i - j) > 0);
-  return kids.filter((_, i) => !bounds[i] || !isOutweighed(bounds[i], i));
+  return kids.flatMap((kid, i) => {
+    if (!bounds[i]) return kid;
+    const outweighed = kids.filter((_, j) => j !== i && bounds[j]?.sign === bounds[i].sign);
+    return isOutweighed(bounds[i], i) ? [] : { ...kid, outweighed, isLongest: isLongest(bounds[i]) };
+  });
 }
 
 // Replaces each lower bound that its upper bound follows by a node { words } for both.
@@ -103,25 +111,12 @@ const framed = words => h('span', { class: 'part group' }, spoken('('), words, s
 /** @type {(percent: string) => string} */
 const complement = percent => String(+(100 - percent).toFixed(6));
 
-// `field(i, unit, percent)` is what stands for the rule's number i. A percentage shows `percent.value` instead, and
-// `percent.numbers(entered)` replace the numbers from i on. Until there is a model, a filter or a draft may
-// get a private fit, so only a rule that `isInForce` is known to run on its fallbacks.
-export function meaning(rule, field, { isSentence = false, isInForce = false } = {}) {
+// `field(i, unit, derived)` is what stands for the rule's number i. A percentage or an example shows `derived.value`
+// instead, and `derived.numbers(entered)` replace the numbers from i on. Until there is a model, a filter or a draft
+// may get a private fit, so only a rule that `isInForce` is known to run on its fallbacks.
+export function meaning(rule, field, { isSentence = false, isInForce = false, isFirst = true } = {}) {
   const all = numbers(rule),
     between = (from, to) => all.flatMap((x, i) => (x.start >= from && x.end <= to ? [i] : []));
-  // As it is written, but for the numbers. `show` presents the text between them.
-  const written = (from, to, show = text => h('code', {}, text)) => {
-    const kids = [];
-    let at = from;
-    for (const i of between(from, to)) {
-      // A closing parenthesis stays on the line of the number before it.
-      const [closing] = rule.slice(all[i].end, to).match(/^[\s)]*/);
-      const suffix = show === arithmetic && all[i].unit === 'd' ? t('unit.days', { n: all[i].value }) : all[i].unit;
-      kids.push(show(rule.slice(at, all[i].start)), h('span', { class: 'unbroken' }, field(i, suffix), show(closing)));
-      at = all[i].end + closing.length;
-    }
-    return [...kids, show(rule.slice(at, to))];
-  };
   const unit = (feature, { unit: written, value: n }) =>
     feature.unit === 'money'
       ? names.currency
@@ -136,11 +131,10 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
         key = { d: 'unit.days', h: 'unit.hours' }[suffix];
       return field(i, unit ?? (key ? t(key, { n }) : suffix));
     },
-    formula: (from, to) => (from < to ? written(from, to, arithmetic) : null),
     filter: (from, to) => h('span', { class: 'part group' }, told(parse(rule, [from, to]), true)),
   };
   function comparison([from, to], isFilter, isFirst) {
-    const filtered = anyOrder(rule, from, to, tools) ?? (isSentence && shareOfOrders(rule, from, to, tools));
+    const filtered = anyOrder(rule, from, to, tools) ?? shareOfOrders(rule, from, to, tools);
     // The sentence ends with its filter, so parentheses separate it from the conditions that follow.
     if (filtered) return /^\s*(&&|\|\|)/.test(rule.slice(to)) ? [spoken('('), filtered, spoken(')')] : filtered;
     const portrait = portraitCondition(rule, from, to, { ...tools, isFilter });
@@ -153,8 +147,13 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
       [, name] = right?.match(/^["'](.*)["']$/) ?? [];
     const cased = words => casedAt(isFirst, words);
     if (text === 'orders_total == 0') return cased(t('never.ordered'));
-    const plain = isSentence && sentence(text);
+    const daysField = (value, factorOf) => field(first, t('unit.days', { n: +value }), { value, numbers: x => [factorOf(x)] }),
+      late = lateness(text, daysField);
+    if (late) return [cased(late[0]), late[1]];
+    const plain = (isSentence || text === 'orders_total == 1') && sentence(text);
     if (plain) return cased(plain);
+    const silence = editableHorizon(text, daysField);
+    if (silence) return [cased(silence[0]), silence.slice(1)];
     const ranked = editableStanding(text, isFromTop => {
       const [i, shown] = [rights.at(-1), isFromTop ? complement : String];
       return field(i, '', { value: shown(all[i].value), numbers: x => [shown(x)] });
@@ -163,7 +162,7 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     const fall = fallInChance(text);
     if (fall !== null) {
       const value = String(+(100 * fall).toFixed(1)),
-        x = isSentence ? value : field(first, '', { value, numbers: x => [x, complement(x), '100'] }),
+        x = field(first, '', { value, numbers: x => [x, complement(x), '100'] }),
         [start, ...rest] = rich('say.fallen', { x });
       return h('span', {}, cased(start), rest);
     }
@@ -180,37 +179,56 @@ export function meaning(rule, field, { isSentence = false, isInForce = false } =
     if (feature === 'today' && /^(\d{4}-)?\d\d?-\d\d?$/.test(date))
       return [cased(t('feature.today')), t('colon'), t(`date.${sign}`, { x: ruleDate(date) })];
     const described = describedFeature(feature);
-    if (!described || feature === 'today' || !/[\w)]$/.test(right)) return written(from, to);
-    const [begin, ...rest] = rich(`feature.${feature}`, { n: window && field(first, '') }),
-      x = /^\d[\d.]*[a-z]*$/.test(right)
+    const x =
+      described &&
+      feature !== 'today' &&
+      (/^\d[\d.]*[a-z]*$/.test(right)
         ? field(rights[0], unit(described, all[rights[0]]))
-        : (threshold(right, (i, _, unit) => field(rights[i], unit)) ??
-          written(to - right.length, to, isArithmetic(right) ? arithmetic : undefined));
-    return [rich('takes', { what: [cased(begin), ...rest], x: rich(`sign.${sign}`, { x }) }), horizonDays(text) ?? ''];
+        : threshold(right, i => field(rights[i], '')));
+    // The numbers of a formula have no fields. They can be changed in the rule's text.
+    if (!x) return cased(sentence(text) ?? '') || (portraitCondition(rule, from, to, tools, true) ?? customCondition(text));
+    const isTotal = feature === 'orders_total' && /^\d+$/.test(right);
+    if (isTotal || (feature in SILENCE && /[<>]/.test(sign))) {
+      const bound = rich(`bound.${sign}`, { x }),
+        key = isTotal ? 'say.orders_total' : `say.${SILENCE[feature]}.${sign[0]}`,
+        [start, ...rest] = rich(key, { x: bound }).flat(2).filter(part => part !== '');
+      return [cased(start), rest];
+    }
+    const [begin, ...rest] = rich(`feature.${feature}`, { n: window && field(first, '') });
+    return rich('takes', { what: [cased(begin), ...rest], x: rich(`sign.${sign}`, { x }) });
   }
-  function told(node, isFilter = false, isFirst = false) {
+  function told(node, isFilter = false, isFirst = false, isNested = false) {
     if (node.span) return comparison(node.span, isFilter, isFirst);
     const words = node.words ?? (isSentence && node.not?.span && negation(node.not.text));
     if (words) return casedAt(isFirst, words);
+    const turned = isSentence && !isFilter && node.not?.span && opposite(node.not.text);
+    if (turned) return meaning(turned, plainNumber(turned), { isSentence, isInForce, isFirst });
     if (node.not) return [h('b', { class: 'joint' }, t('not')), ' ', framed(told(node.not, isFilter))];
     const { joint } = node,
-      kids = isSentence ? deciding(node) : node.kids;
-    return (isSentence && joint === 'and' ? withRanges(kids) : kids).map((kid, i) => {
-      const words = told(kid, isFilter, isFirst && !i),
-        // A list of values is worded with "or" too.
-        isList = isSentence && joint === 'and' && /\bin\s*\[[^\]]*,[^\]]*\]$/.test(masked(kid.text ?? ''));
-      return h(
-        'span',
-        { class: `part ${joint}` },
-        i ? (isFilter ? t(`clause.${joint}`) : [' ', h('b', { class: 'joint' }, t(joint)), ' ']) : null,
-        kid.joint === 'or' || isList ? framed(words) : words,
-      );
+      kept = deciding(node),
+      kids = isSentence && joint === 'and' ? withRanges(kept) : kept,
+      // A list of values is worded with "or" too.
+      hasOr = kid => kid.joint === 'or' || /\bin\s*\[[^\]]*,[^\]]*\]$/.test(masked((kid.not ?? kid).text ?? '')),
+      // Commas and "either" do the work of one level of parentheses.
+      hasCommas = joint === 'and' && !isFilter && !isNested && (zh() || kids.length > 2 || kids.some(hasOr)),
+      space = zh() ? '' : ' ';
+    return kids.map((kid, i) => {
+      const isGroup = joint === 'and' && (kid.joint === 'or' || (isSentence && !hasCommas && hasOr(kid))),
+        words = told(kid, isFilter, isFirst && !i && !isGroup, isNested || isGroup),
+        before = isFilter ? t(`clause.${joint}`) : [hasCommas && isSentence ? t('pause') : space, h('b', { class: 'joint' }, t(joint)), space];
+      const grouped = () => (hasCommas ? [casedAt(isFirst && !i, t('either')), words] : framed(words));
+      // An outweighed bound keeps its field, beside the bound that the sentence shows.
+      const outweighed = !isSentence && kid.outweighed?.length > 0 && [
+        kid.outweighed.map(other => [before, told(other, isFilter)]),
+        t('aside', { x: t(kid.isLongest ? 'say.longest' : 'say.shortest') }),
+      ];
+      return h('span', { class: `part ${joint}` }, i ? before : null, isGroup ? grouped() : words, outweighed);
     });
   }
   const whole = parse(rule, [0, rule.length]),
     shown = isInForce || hasModel() ? applicable(whole) : whole,
     isWaiting = shown === false && isSentence && !hasModel();
-  return [told(isDecided(shown) ? whole : shown, false, true), isWaiting ? t('aside', { x: t('fitted.waiting') }) : ''];
+  return [told(isDecided(shown) ? whole : shown, false, isFirst), isWaiting ? t('aside', { x: t('fitted.waiting') }) : ''];
 }
 // Where the parenthesis that opens at a place is closed.
 function closes(rule, from) {
@@ -223,15 +241,15 @@ function closes(rule, from) {
   return -1;
 }
 
+// Stands for `field` in a sentence.
+const plainNumber = rule => (i, unit, derived) => {
+  const { value } = derived ?? numbers(rule)[i];
+  return unit === names.currency ? exactMoney(value) : [value, unit].filter(Boolean).join(' ');
+};
+
 // A rule as a sentence.
-export function inWords(rule, isInForce = false) {
-  const all = numbers(rule);
-  return h(
-    'span',
-    { class: 'in-words' },
-    meaning(rule, (i, unit) => (unit ? `${all[i].value} ${unit}` : all[i].value), { isSentence: true, isInForce }),
-  );
-}
+export const inWords = (rule, isInForce = false) =>
+  h('span', { class: 'in-words' }, meaning(rule, plainNumber(rule), { isSentence: true, isInForce }));
 
 // A rule with the place of its fault marked; the daemon counts in bytes.
 export function fault(rule, offset) {

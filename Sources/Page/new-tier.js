@@ -1,6 +1,6 @@
 // The form in which a manager adds a tier, or splits one.
 import { names, segments } from './api.js';
-import { h, t, identifier, labelled, ordered, rungName, topTier } from './ui.js';
+import { t, identifier, labelled, ordered, rungName, topTier } from './ui.js';
 import { builder } from './builder.js';
 import { allFields } from './conditions.js';
 import { field, inputField, InvalidField, openDialog } from './dialog.js';
@@ -8,7 +8,7 @@ import { editButton, review } from './edits.js';
 import { caution } from './fit.js';
 import { dropDown } from './selection.js';
 import { REMINDER_TAG, definitionOf, withReminder } from './templates.js';
-import { candidates, inherits, rungEdits, widened } from './tier-edits.js';
+import { candidates, inherits, outOfReach, rungEdits, widened } from './tier-edits.js';
 
 /** @typedef {import('./tier-edits.js').Addition} Addition */
 
@@ -45,11 +45,15 @@ function openForm(edits, ladder) {
     // A rung's rule can read only the ladders before its own, and no tag or warning.
     isReadable = ({ term }) =>
       !/^(tagged|warned)\(/.test(term) && !names.ladders.slice(index).some(l => l.name === term),
-    options = ['better', 'worse', 'above'].flatMap(place =>
-      ordered(ladder).map(name => [`${place} ${name}`, t(`tier.${place}`, { tier: rungName(ladder, name) })]),
-    );
+    definition = definitionOf(edits.objects, 'ladder', ladder);
+  const option = (place, name) => {
+    const kept = place === 'above' ? outOfReach(definition, rungs, name) : [],
+      words = { tier: rungName(ladder, name), x: kept.map(each => rungName(ladder, each)).join(t('comma')) };
+    return kept.includes(name) ? [] : [[`${place} ${name}`, t(kept.length ? 'tier.above.except' : `tier.${place}`, words)]];
+  };
+  const options = ['better', 'worse', 'above'].flatMap(place => ordered(ladder).flatMap(name => option(place, name)));
   let [place, other] = options[0][0].split(' ');
-  const within = () => candidates(definitionOf(edits.objects, 'ladder', ladder), rungs, { place, other }),
+  const within = () => candidates(definition, rungs, { place, other }),
     { element, rule, recount } = builder('', { fields: allFields().filter(isReadable), within });
   const where = dropDown({ id: 'dialog-place' }, options, null, value => {
     [place, other] = value.split(' ');
@@ -74,5 +78,5 @@ export function newTierButton(edits, ladder) {
   // While an edit takes effect, its rungs have no ranks yet.
   const isRanked = ({ name }) => ordered(ladder).includes(name);
   if (!edits?.settled || !definitionOf(edits.objects, 'ladder', ladder)?.rungs.every(isRanked)) return null;
-  return h('div', { class: 'buttons' }, editButton(t('tier.add.open'), 'text', () => openForm(edits, ladder)));
+  return editButton(t('tier.add.open'), 'text', () => openForm(edits, ladder));
 }

@@ -87,7 +87,7 @@ async function exportCampaign(selection, values) {
   download(recipientsURL(name));
 }
 
-/** @type {(selection: () => Object<string, ?string>) => Promise<void>} */
+/** @type {(selection: Object<string, ?string>) => Promise<void>} */
 async function openExport(selection) {
   const [{ defaults }, { segment }] = [await ask('campaigns'), address().q],
     costs = ['cost', 'cost_per_order'].map(name => amountField(name, names.currency, 0));
@@ -98,27 +98,22 @@ async function openExport(selection) {
     fold(t('oneoff.more'), t('kind.one_off'), measuringFields(defaults, {}, costs), small(t('oneoff.advice'))),
   ];
   const words = { title: t('oneoff.title'), text: t('oneoff.text'), action: t('oneoff.create') };
-  openDialog({ ...words, fields }, values => exportCampaign(selection(), values));
+  openDialog({ ...words, fields }, values => exportCampaign(selection, values));
 }
 
 /** @type {(q?: Object<string, ?string>) => string} The address of the form for playbooks and campaigns. */
 export const formLink = q => href('campaigns', q, 'form');
 
-/** @type {(selection: Object<string, ?string>) => void} The daemons can select customers only by a rule. */
-function openForm(selection) {
-  const isRule = Object.entries(selection).every(([key, value]) => !value || key === 'sort' || key === 'where');
-  if (isRule) location.hash = formLink({ where: selection.where });
-  else note(t('oneoff.no.rule'));
-}
-
-/** @type {(selection: () => Object<string, ?string>) => ?Array} The buttons that open the forms. */
-export function campaignButton(selection) {
+/** @type {(selection: Object<string, ?string>) => ?Array} The ways to make a campaign, the better one first. */
+export function campaignActions(selection) {
   if (!mayEditCampaigns()) return null;
-  const send = editButton([icon('campaigns', 14), t('oneoff.send')], 'button', () => openForm(selection()));
-  return [
-    !selection().list && mayManage() && Object.assign(send, { id: 'send-campaign' }),
-    editButton([icon('csv', 14), t('oneoff.open')], 'button', () => openExport(selection)),
-  ];
+  // The daemons can select customers only by a rule.
+  const isRule = Object.entries(selection).every(([key, value]) => !value || key === 'sort' || key === 'where'),
+    open = () => (isRule ? (location.hash = formLink({ where: selection.where })) : note(t('oneoff.no.rule'))),
+    send = Object.assign(editButton([icon('campaigns', 14), t('oneoff.send')], null, open), { id: 'send-campaign' }),
+    file = editButton([icon('csv', 14), t('oneoff.open')], null, () => openExport(selection)),
+    actions = [!selection.list && mayManage() && send, file];
+  return isRule ? actions : actions.reverse();
 }
 
 /** @type {(campaign: import('./uplift.js').Campaign, isInUse: boolean) => ?Array} What an editor can do with it. */
@@ -136,7 +131,7 @@ export function campaignTools({ name: own, playbook: id = own, kind, entered, se
     which = () => h('span', { class: 'sr' }, t('aside', { x: name })),
     link = { class: 'button', href: recipientsURL(id), download: true };
   return [
-    (kind === 'one_off' || isSent) && h('a', link, icon('csv', 14), t('oneoff.again'), which()),
+    (kind === 'one_off' || isSent) && h('a', link, t('oneoff.again'), which()),
     // Until a sent campaign has ended, deleting its results would make it look unsent.
     !(isSent && isInUse) && h('button', { type: 'button', class: 'quiet', onclick }, t('campaign.delete'), which()),
   ];

@@ -1,8 +1,9 @@
 // Is it well, and if not, what do I do?
-import { ask, isDemo, isFiles, rfmd, service, session } from './api.js';
+import { ask, isDemo, isFiles, knownUntil, rfmd, service, session } from './api.js';
 import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
 import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
+import { fold } from './uplift.js';
 
 const MINUTE = 60,
   HOUR = 3600;
@@ -70,7 +71,7 @@ function troubles(x) {
       null,
       { n: orphaned.reduce((sum, each) => sum + each.messages, 0) },
     ],
-    lost && ['rejected', t(isDemo() ? 'rejected.demo' : 'trouble.rejected.why'), null, { n: lost }],
+    lost && ['rejected', null, null, { n: lost }],
   ].filter(Boolean);
 }
 
@@ -125,7 +126,7 @@ function facts(x) {
       fact(
         t('backup'),
         known(d?.backup_age_seconds, n => t('time.ago', { x: span(n) })),
-        d?.backup_age_seconds === null ? t('backup.none') : t('backup.note'),
+        t('backup.note'),
       ),
       fact(t('running'), known(d?.up_seconds, span), d && t('version', { x: d.version })),
     ),
@@ -143,29 +144,22 @@ function hour(x, key, title, unit) {
   );
 }
 
+/** @type {(row: {reason: string}) => HTMLElement} */
+const commands = ({ reason }) =>
+  fold(t('commands'), t(`reject.${reason}`), ['list', 'replay'].map(verb => command(rfmd(`dlq ${verb} --reason ${reason}`))));
+
 const rejected = x =>
   card(
-    { title: t('rejected'), note: t('rejected.note') },
-    x.rejected.length
-      ? table(
-          [
-            {
-              head: t('reason'),
-              class: 'wide m-a',
-              cell: r => [h('b', {}, t(`reject.${r.reason}`)), small(t(`mend.${r.reason}`))],
-            },
-            { head: t('last.day'), num: true, class: 'm-b', cell: r => num(r.last_24h) },
-            { head: t('last.time'), class: 'hide-s', cell: r => known(r.last, at => moment(at, x.as_of)) },
-            {
-              head: t('commands'),
-              class: 'm-c',
-              cell: r => ['list', 'replay'].map(verb => command(rfmd(`dlq ${verb} --reason ${r.reason}`))),
-            },
-          ],
-          x.rejected,
-          { caption: t('rejected') },
-        )
-      : h('p', { class: 'quiet-text' }, t('rejected.none')),
+    { title: t('rejected'), note: t(isDemo() ? 'rejected.demo' : 'rejected.note') },
+    table(
+      [
+        { head: t('reason'), class: 'wide m-a', cell: r => [h('b', {}, t(`reject.${r.reason}`)), small(t(`mend.${r.reason}`)), commands(r)] },
+        { head: t('last.day'), num: true, class: 'm-b', cell: r => num(r.last_24h) },
+        { head: t('last.time'), class: 'hide-s', cell: r => known(r.last, at => moment(at, x.as_of)) },
+      ],
+      x.rejected,
+      { caption: t('rejected') },
+    ),
   );
 
 // Returns what to do about a destination, as pairs of a catalog key and an optional command.
@@ -189,7 +183,8 @@ const deliveryFact = (key, value) => h('div', {}, h('dt', { class: 'small' }, t(
 const remedy = (text, line) => h('div', {}, small(text), line && command(line));
 
 function destination(d) {
-  const fact = (key, value = num(d.counts[key])) => deliveryFact(key, value);
+  const fact = (key, value = num(d.counts[key])) => deliveryFact(key, value),
+    waiting = d.counts.waiting + d.counts.sending;
   return h(
     'div',
     { class: 'destination' },
@@ -204,10 +199,9 @@ function destination(d) {
     h(
       'dl',
       {},
-      fact('waiting', num(d.counts.waiting + d.counts.sending)),
-      fact('oldest', span(d.oldest_seconds)),
-      ['done', 'refused', 'in_doubt', 'lost'].map(key => fact(key)),
-      ['expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => fact(key)),
+      waiting > 0 && [fact('waiting', num(waiting)), fact('oldest', span(d.oldest_seconds))],
+      fact('done'),
+      ['refused', 'in_doubt', 'lost', 'expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => fact(key)),
     ),
     remedies(d).map(([key, text]) => remedy(t(`remedy.${key}`), text)),
   );
@@ -241,18 +235,19 @@ const destinations = ({ problem, destinations: all, orphaned = [] }) =>
     problem ? h('p', { class: 'quiet-text' }, t('trouble.sender')) : [...orphaned.map(orphan), ...all.map(destination)],
   );
 
-/** @type {(heading: {title: string}, rows: object[], columns: object[]) => HTMLElement} */
-function topicCard(heading, rows, columns) {
-  const topic = { head: t('topic'), cell: row => h('code', {}, row.topic) };
-  return card(heading, table([topic, ...columns], rows, { caption: heading.title, kind: 'plain' }));
+/** @type {(inputs: object[]) => HTMLElement} The orders of files arrive by no input, so they have a row of their own. */
+function sources(inputs) {
+  const live = inputs.filter(i => !knownUntil || i.last_order || i.refused.length),
+    rows = live.map(i => [h('code', {}, i.topic), fullTime(i.last_order), i.refused]),
+    refusals = ([, , refused]) => refused.map(r => h('div', {}, h('code', {}, r.reason), ` ${num(r.count)}`));
+  if (knownUntil) rows.push([t('input.files'), t('input.until', { day: day(knownUntil) }), []]);
+  const columns = [
+    { head: t('input.name'), cell: ([name]) => name },
+    { head: t('input.order'), cell: ([, latest]) => latest },
+    live.some(i => i.refused.length) && { head: t('input.refused'), cell: refusals },
+  ];
+  return card({ title: t('inputs') }, table(columns.filter(Boolean), rows, { caption: t('inputs'), kind: 'plain' }));
 }
-
-/** @type {(inputs: object[]) => HTMLElement} */
-const sources = inputs =>
-  topicCard({ title: t('inputs') }, inputs, [
-    { head: t('input.order'), cell: i => fullTime(i.last_order) },
-    { head: t('input.refused'), cell: i => i.refused.map(r => h('div', {}, h('code', {}, r.reason), ` ${num(r.count)}`)) },
-  ]);
 
 const shards = x =>
   card(
@@ -278,11 +273,14 @@ const shards = x =>
     ),
   );
 
-const outputs = x =>
-  topicCard({ title: t('outputs'), note: t('outputs.note') }, x.outputs, [
+function outputs(x) {
+  const columns = [
+    { head: t('topic'), cell: o => h('code', {}, o.topic) },
     { head: t('last.day'), num: true, cell: o => num(o.last_24h) },
     { head: t('last.time'), num: true, cell: o => known(o.last, at => moment(at, x.as_of)) },
-  ]);
+  ];
+  return card({ title: t('outputs'), note: t('outputs.note') }, table(columns, x.outputs, { caption: t('outputs'), kind: 'plain' }));
+}
 
 export default {
   every: 10000,
@@ -300,8 +298,13 @@ export default {
       [worst] = all,
       isGrave = all.some(([name]) => name !== 'rejected'),
       charts = [hour(x, 'lag_seconds', t('lag'), span), hour(x, 'records_per_second', t('pace'), n => num(n))],
-      sent = x.outputs.length ? outputs(x) : null,
       delay = x.daemon?.lag_seconds ?? null;
+    const technical = [
+      x.daemon && facts(x),
+      charts.some(Boolean) && h('div', { class: 'columns half' }, charts),
+      !session.embedded && shards(x),
+      x.outputs.length > 0 && outputs(x),
+    ];
     return h(
       'div',
       { class: 'stack' },
@@ -313,15 +316,14 @@ export default {
           'p',
           { class: 'lead' },
           isGrave ? t('do.first') : delay < 1 ? t('well.now') : t('well.note', { x: span(delay) }),
+          x.daemon?.backup_age_seconds === null && !isDemo() && [' ', t('backup.none')],
         ),
       ),
-      all.length ? card({ title: t('do') }, h('ol', { class: 'lines alerts still' }, all.map(advice))) : null,
-      x.daemon ? facts(x) : null,
-      charts.some(Boolean) ? h('div', { class: 'columns half' }, charts) : null,
+      isGrave ? card({ title: t('do') }, h('ol', { class: 'lines alerts still' }, all.map(advice))) : null,
       x.sources ? sources(x.sources.inputs) : null,
       x.delivery ? destinations(x.delivery) : null,
-      rejected(x),
-      session.embedded ? sent : h('div', { class: 'columns' }, shards(x), sent),
+      x.rejected.length ? rejected(x) : null,
+      fold(t('operations.technical'), t('nav.operations'), h('div', { class: 'stack' }, technical)),
     );
   },
 };

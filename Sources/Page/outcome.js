@@ -17,6 +17,37 @@ const OUTCOMES = ['reached', 'no_answer', 'will_order', 'not_interested', 'wrong
 /** @type {() => boolean} */
 export const mayRecord = () => session.ticks && may('tick');
 
+/** @type {Set<string>} The customers whose entries are being written. */
+const writing = new Set();
+
+/**
+ * A button that changes a customer's entries. It is off while they are being written, but keeps the focus.
+ * @type {(id: string, attributes: Object, ...label: *) => HTMLElement}
+ */
+export function callButton(id, { onclick: act, ...attributes }, ...label) {
+  const onclick = event => event.currentTarget.hasAttribute('aria-disabled') || act(event),
+    state = { 'data-customer': id, 'aria-disabled': writing.has(id) && 'true' };
+  return h('button', { type: 'button', ...attributes, ...state, onclick }, label);
+}
+
+/**
+ * Changes a customer's entries. If that succeeds, their buttons stay off until the refreshed view replaces them.
+ * @type {(query: {id: string}, call?: Object, method?: string) => Promise<CallHistory>}
+ */
+export async function writeCall(query, call, method) {
+  const buttons = () => document.querySelectorAll(`[data-customer="${CSS.escape(query.id)}"]`);
+  writing.add(query.id);
+  for (const button of buttons()) button.setAttribute('aria-disabled', 'true');
+  try {
+    return await ask('calls', query, call, method);
+  } catch (error) {
+    for (const button of buttons()) button.removeAttribute('aria-disabled');
+    throw error;
+  } finally {
+    writing.delete(query.id);
+  }
+}
+
 /** @type {(n: number) => string} */
 const inDays = n => new Date((dayNumber(Date.now()) + n) * DAY).toISOString().slice(0, 10);
 
@@ -39,7 +70,7 @@ async function save(id, { outcome, until, note }, replaces) {
     outcome: (!isNote && outcome) || undefined,
     note: text || undefined,
   };
-  const { returns_on: returns } = await ask('calls', { id, replaces }, call);
+  const { returns_on: returns } = await writeCall({ id, replaces }, call);
   if (returns) confirm(t('later.returns', { day: dated(returns) }));
   renew();
 }
@@ -69,7 +100,7 @@ export function editOutcome(id, { at, outcome, note, until }, mayCallBack = true
 /** @type {(id: string, call: Call) => void} It asks first if a note would be lost. */
 export function removeCall(id, { at, note }) {
   const remove = async () => {
-    await ask('calls', { id, at }, undefined, 'DELETE');
+    await writeCall({ id, at }, undefined, 'DELETE');
     confirm(t('done.removed', { id }));
     renew();
   };
@@ -91,32 +122,31 @@ export function callWords(call, id) {
   return [
     h('b', {}, what.join(' · ')),
     by && h('bdi', {}, ` · ${by}`),
-    id && [' ', h('button', { type: 'button', class: 'over text', 'aria-label': label, onclick }, words)],
+    id && [' ', callButton(id, { class: 'over text', 'aria-label': label, onclick }, words)],
     note && h('p', { class: 'outcome-note' }, h('bdi', {}, note)),
   ];
 }
 
+/** @type {(id: string, history: ?CallHistory) => ?HTMLElement} */
+export function recordButton(id, history) {
+  const onclick = () => editOutcome(id, { outcome: 'reached' }, history.may_call_back);
+  return history && mayRecord() ? callButton(id, { onclick }, t('calls.record')) : null;
+}
+
 /** @type {(id: string, history: ?CallHistory) => ?HTMLElement} Every call and note of one customer, newest first. */
 export function callsCard(id, history) {
-  if (!history || !(history.calls.length || mayRecord())) return null;
-  const record = () => editOutcome(id, { outcome: 'reached' }, history.may_call_back),
-    more = mayRecord() && h('button', { type: 'button', class: 'button', onclick: record }, t('calls.record'));
+  if (!history?.calls.length) return null;
   const line = call => {
     const label = t('delete') + t('aside', { x: day(call.at) }),
-      remove = { type: 'button', class: 'quiet square', 'aria-label': label, onclick: () => removeCall(id, call) };
+      remove = { class: 'quiet square', 'aria-label': label, onclick: () => removeCall(id, call) };
     return h(
       'li',
       {},
       h('time', {}, day(call.at)),
       h('div', {}, callWords(call)),
-      mayRecord() && h('button', remove, icon('close', 14)),
+      mayRecord() && callButton(id, remove, icon('close', 14)),
     );
   };
   const note = history.returns_on && t('later.returns', { day: dated(history.returns_on) });
-  return card(
-    { kind: 'call-log', title: t('calls'), note, more },
-    history.calls.length
-      ? h('ol', { class: 'next' }, history.calls.map(line))
-      : h('p', { class: 'quiet-text' }, t('calls.none')),
-  );
+  return card({ kind: 'call-log', title: t('calls'), note }, h('ol', { class: 'next' }, history.calls.map(line)));
 }

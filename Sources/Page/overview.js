@@ -1,12 +1,11 @@
 // How are we doing, and what needs us now?
-import { names, session, ask, href, behind, isDemo, isFiles, mayUpload, scope } from './api.js';
+import { names, session, ask, href, behind, isDemo, mayUpload, scope } from './api.js';
 import {
   h,
   t,
   about,
   icon,
   card,
-  choices,
   table,
   named,
   rung,
@@ -19,17 +18,17 @@ import {
   shortMoney,
   day,
   dated,
+  heading,
 } from './ui.js';
-import { amount, spark, sum, trend } from './charts.js';
-import { begun, changes } from './changes.js';
-import { atStake, chance, isOpen, reason } from './follow-up.js';
+import { amount, sum, trend, ring } from './charts.js';
+import { begun } from './changes.js';
+import { isOpen, reason } from './follow-up.js';
 import { stopWords } from './operations.js';
-import { dayCount, during, period, periodBar, periodName } from './periods.js';
+import { dayCount, during, period, periodName, periodControl, periodDates } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
 import { guestsSentence, revenueCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
-import { ring } from './ring.js';
 
 // The KPIs that sum only the list of /v1/follow-up, which the page does not show.
 const FOR_PROGRAMS = ['value_at_risk', 'expected_loss'],
@@ -40,7 +39,8 @@ const worth = (x, unit) =>
 
 // Against another time: an arrow tells the direction, its colour whether that is good.
 function change({ value, previous, unit, better }) {
-  const diff = value - previous,
+  // A share changes by the difference between the rounded figures that the tile shows.
+  const diff = unit === 'share' ? (Math.round(value * 1000) - Math.round(previous * 1000)) / 1000 : value - previous,
     part = Math.abs(diff) / (unit === 'share' ? 0.01 : previous),
     size = unit === 'share' ? t('points', { x: num(part, 1) }) : pct(part, part < 0.1 ? 1 : 0);
   if (!diff || part < (unit === 'share' ? 0.05 : 0.0005)) return h('span', { class: 'same' }, t('change.none'));
@@ -58,44 +58,45 @@ function change({ value, previous, unit, better }) {
 const isOfOrders = k => ['revenue', 'repeat_rate'].includes(k.id);
 const hasComparison = k => k.value !== null && k.previous !== null;
 
+// Says what a tile's arrow compares if the periods have `a` and `b` days.
+function lengthsNote({ id, unit, like_for_like: adjusted }, a, b) {
+  if (!adjusted) return t('was.lengths.unclear', { a, b });
+  if (id !== 'repeat_rate') return t('was.lengths', { a, b });
+  return t('was.common', { n: Math.min(a, b), x: worth(adjusted.value, unit), before: worth(adjusted.previous, unit) });
+}
+
+// Says why a tile has no comparison.
+function whyUncompared(k, x) {
+  const since = x.since?.[isOfOrders(k) ? 'orders' : 'changes'];
+  if (isOfOrders(k) && x.filter?.omitted.includes('old_orders')) return t('scope.no.history');
+  if (k.value === null || (!k.at && since > x.period.from)) return begun(since);
+  if (k.low_until) return t('was.low', { day: dated(k.low_until) });
+  if (k.withheld) return t('was.withheld');
+  return since > x.comparison[k.at ? 'to' : 'from'] ? t('was.short', { day: dated(since) }) : t('was.none');
+}
+
 function figures(x, q) {
   const best = bestName(),
     was = q.compare === 'year' ? 'was.year' : 'was';
+  const needsAdjusting = k => !k.at && hasComparison(k) && dayCount(x.period) !== dayCount(x.comparison);
   const comparison = k => [
-    x.filter?.selects_on_behaviour ? null : change({ ...k, ...k.like_for_like }),
+    x.filter?.selects_on_behaviour || (needsAdjusting(k) && !k.like_for_like) ? null : change({ ...k, ...k.like_for_like }),
     h('span', {}, t(was, { x: worth(k.previous, k.unit) })),
   ];
   const figure = k => {
     // A list shows customers as they are now, so a count of an earlier day has no link.
     const isListed = k.value !== null && (x.period.current || !k.at),
       to = !isListed ? null : k.id === 'revenue_at_risk' ? href('customers', AT_RISK) : behind(k),
-      since = x.since?.[isOfOrders(k) ? 'orders' : 'changes'],
-      when = k.id === 'revenue_at_risk' && x.risk_horizon_days ? 'after.day' : 'on.day',
-      // Files have no earlier revenue at risk, and will never get one.
-      isComparable = !(isFiles() && k.id === 'revenue_at_risk');
+      when = k.id === 'revenue_at_risk' && x.risk_horizon_days ? 'after.day' : !x.period.current && 'on.day';
     return h(
       to ? 'a' : 'div',
       { class: 'figure', href: to },
       h('span', { class: 'figure-name' }, t(`kpi.${k.id}`, { tier: best })),
-      h('span', { class: 'figure-row' }, h('b', {}, worth(k.value, k.unit)), k.withheld ? null : spark(k.series)),
-      h(
-        'span',
-        { class: 'figure-note' },
-        hasComparison(k)
-          ? comparison(k)
-          : !isComparable
-            ? null
-            : x.filter && (k.id === 'revenue_at_risk' || (isOfOrders(k) && x.filter.omitted.includes('old_orders')))
-              ? t('scope.no.history')
-              : k.value === null || (!k.at && since > x.period.from)
-                ? begun(since)
-                : k.low_until
-                  ? t('was.low', { day: dated(k.low_until) })
-                  : t(k.withheld ? 'was.withheld' : 'was.unknown'),
-      ),
-      k.like_for_like &&
-        h('span', { class: 'figure-note' }, t('was.lengths', { a: dayCount(x.period), b: dayCount(x.comparison) })),
-      k.at && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
+      h('b', {}, worth(k.value, k.unit)),
+      h('span', { class: 'figure-note' }, hasComparison(k) ? comparison(k) : whyUncompared(k, x)),
+      needsAdjusting(k) && h('span', { class: 'figure-note' }, lengthsNote(k, dayCount(x.period), dayCount(x.comparison))),
+      k.small_base && h('span', { class: 'figure-note' }, t('was.few', { n: k.small_base })),
+      k.at && when && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
   const shown = x.kpis.filter(k => !FOR_PROGRAMS.includes(k.id) && (best || !['best', 'churn_rate'].includes(k.id)));
@@ -109,7 +110,8 @@ function headline(x) {
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: t('during', { days: periodName(x.period) }) });
   const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : x.change && t('shift.none'),
-    lead = [shift ? revenue : verdict, guestsSentence(x.guests)].filter(Boolean);
+    // The first tile has the revenue. It is repeated only as the start of a sentence on the guests' amount.
+    lead = [shift ? x.guests?.revenue > 0 && revenue : verdict, guestsSentence(x.guests)].filter(Boolean);
   return [shift ?? revenue, lead.length > 0 && lead.join(' ')];
 }
 
@@ -136,27 +138,11 @@ const covered = (link, words) => (link ? h('a', { class: 'cover', href: link }, 
 
 const queue = x =>
   card(
-    {
-      title: t('now'),
-      note: x.rows.length ? t('now.left', { n: x.queue.left }) : t('follow.done'),
-      more: h('a', { class: 'button', href: href('follow-up') }, t('now.all', { n: x.queue.all })),
-    },
+    { title: t('now.left', { n: x.callsLeft }) },
     h(
       'ol',
-      { class: 'lines' },
-      x.rows.map(row =>
-        h(
-          'li',
-          {},
-          h('div', {}, named(row), h('p', {}, reason(row, x.as_of))),
-          h(
-            'div',
-            { class: 'num' },
-            h('b', {}, atStake(row)),
-            h('p', {}, chance(row)),
-          ),
-        ),
-      ),
+      { class: 'lines across' },
+      x.rows.map(row => h('li', {}, h('div', {}, named(row), h('p', {}, reason(row, x.as_of))))),
     ),
   );
 
@@ -169,7 +155,7 @@ function alerts(x, q) {
     all = x.alerts.toSorted((a, b) => SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity)),
     shown = q.alerts === 'all' ? all : all.slice(0, ALERTS_SHOWN),
     toAll = href('overview', { ...q, alerts: 'all' }),
-    more = shown.length < all.length && h('a', { class: 'button', href: toAll }, t('alerts.all', { n: all.length }));
+    more = shown.length < all.length && h('a', { class: 'text', href: toAll }, t('alerts.all', { n: all.length }));
   const row = a => {
     const days = during(a.moved?.moved ?? '7d'),
       words = {
@@ -216,7 +202,7 @@ function tierShares(ladder, x) {
     end.isCompared && { head: t('change'), num: true, cell: r => signed(r.count - r.before) },
   ];
   return card(
-    { title, note: sizesNote(x, end), kind: 'tier-shares' },
+    { title, note: sizesNote(x, end) + (sum(ladder.rungs, 'prospects') ? t('ring.buyers') : ''), kind: 'tier-shares' },
     ring(ladder.name, end.rows),
     table(columns.filter(Boolean), end.rows, { caption: title, kind: 'plain' }),
   );
@@ -289,57 +275,51 @@ const meanings = x =>
       ),
     );
 
-// A row of cards, or null if it has none.
-const cards = (kind, all) => (all.some(Boolean) ? h('div', { class: `columns ${kind}` }, all) : null);
-
 export default {
   every: 30000,
   async load({ q }) {
     const where = scope(q);
-    const [x, calls, newest, uploads] = await Promise.all([
+    const [x, calls, uploads] = await Promise.all([
       ask('overview', { period: period(q), compare: q.compare === 'year' ? 'year' : null, where }),
       ask('follow-up', { list: 'today', limit: 1000, where }),
-      session.history ? ask('changes', { limit: 30, where }) : null,
       mayUpload() ? ask('uploads') : null,
     ]);
     const { incomplete_customers } = calls,
-      open = calls.rows.filter(isOpen),
-      [rows, queue] = [open.slice(0, 3), { all: calls.rows.length, left: open.length }];
+      open = calls.rows.filter(isOpen);
     const trend = await past(x.reconstruction, where);
     const lastUpload = uploads?.latest.find(entry => entry.state === 'sent');
-    return { ...x, queue, rows, incomplete_customers, trend, changes: newest, lastUpload };
+    return { ...x, callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload };
   },
   figures: x => hasNonBuyers(x) || x.ladders.some(l => sum(l.rungs, 'customers')),
+  period(x, { q }) {
+    const compare = ['previous', 'year'].map(name => [
+      t(`compare.${name}`),
+      href('overview', { ...q, compare: name === 'year' ? name : null }),
+      (q.compare === 'year') === (name === 'year'),
+    ]);
+    return periodControl('overview', q, x.period, compare);
+  },
   render(x, { q }) {
     const [first, second] = headline(x),
       [main] = x.ladders,
       { chart, notes } = x.trend ? trendParts(x.trend) : {},
       isCompared = x.kpis.some(hasComparison) || x.ladders.some(ladder => sizes(ladder, x).isCompared),
-      compare = ['previous', 'year'].map(name => [
-        t(`compare.${name}`),
-        href('overview', { ...q, compare: name === 'year' ? name : null }),
-        (q.compare === 'year') === (name === 'year'),
-      ]);
+      calls = x.callsLeft > 0 && h('a', { href: href('follow-up') }, icon('follow-up', 14), t('now.start'));
     return h(
       'div',
       { class: 'stack' },
-      h(
-        'header',
-        { class: 'who' },
-        h('div', {}, h('h1', {}, h('span', {}, first)), second && h('p', { class: 'lead' }, second)),
-        x.orders_known_until ? null : uploadLink('button'),
-      ),
+      // A shop that lives on files needs the next one first.
+      heading(first, second, x.orders_known_until ? uploadLink() || calls : calls || uploadLink()),
       doubtNotice(x.lastUpload),
       knownOrdersNotice(x),
-      periodBar('overview', q, isCompared ? x : { period: x.period }, choices(t('compare'), compare)),
+      periodDates(isCompared ? x : { period: x.period }),
       runningNotice(x.reconstruction),
       figures(x, q),
       revenueCard(x),
       x.alerts.length ? alerts(x, q) : null,
-      cards('half', [x.queue.all ? queue(x) : null, main && tierShares(main, x)]),
-      cards('even', [chart, x.changes && changes(x.changes, x.as_of, { title: t('changes'), most: 3 })]),
-      nonBuyersNote(x),
-      about(shiftNotes(x.change), x.kpis.some(k => k.withheld) && t('was.withheld.note'), meanings(x), notes),
+      calls && queue(x),
+      h('div', { class: 'columns half' }, main && tierShares(main, x), chart),
+      about(nonBuyersNote(x), shiftNotes(x.change), x.kpis.some(k => k.withheld) && t('was.withheld.note'), meanings(x), notes),
     );
   },
 };

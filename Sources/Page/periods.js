@@ -1,6 +1,6 @@
 // The period of a view: its name, its dates, and the controls that choose it.
 import { href } from './api.js';
-import { h, t, translation, icon, choices, dated, monthName, pct, zh, DAY } from './ui.js';
+import { h, t, translation, icon, dated, monthName, pct, zh, DAY, popup } from './ui.js';
 
 /**
  * @typedef {{from: string, to: string}} Days
@@ -64,42 +64,45 @@ export function changeFrom(before, now, format) {
   return h('span', { class: now > before ? 'better' : 'worse', title }, now > before ? '+' : '−', size);
 }
 
+/** @type {(words: string, ...groups: [string, string, boolean][][]) => HTMLElement} An option is as in `choices`. */
+export function periodMenu(words, ...groups) {
+  const link = ([name, to, isChosen]) => h('a', { href: to, 'aria-current': isChosen && 'true' }, name),
+    label = [h('span', { class: 'sr' }, t('period'), t('colon')), h('span', {}, words), icon('down', 14)];
+  return popup({ id: 'period' }, label, groups.map((options, i) => h('div', { class: i ? 'apart' : null }, options.map(link))));
+}
+
+/** @type {(n: number) => string} */
+export const lastDays = n => t('period.days', { n });
+
 /**
- * Returns the controls that choose a period, and the dates that it covers and is compared with.
- * @param {string} view
- * @param {Object<string, string>} query
- * @param {{period: Period, comparison?: Days}} response
- * @param {?HTMLElement} more Another control for the same row.
- * @returns {HTMLElement}
+ * Returns the top bar's control that chooses a period, and steps through calendar periods.
+ * @type {(view: string, query: Object<string, string>, shown: Period, ...more: Array) => HTMLElement}
  */
-export function periodBar(view, query, { period: shown, comparison }, more) {
-  const link = name => href(view, { ...query, period: name === DEFAULT ? null : name });
+export function periodControl(view, query, shown, ...more) {
+  const link = name => href(view, { ...query, period: name === DEFAULT ? null : name }),
+    isDays = shown.kind === 'days';
   const options = [
-    ...[7, 30, 90].map(n => [t('n.days', { n }), link(`${n}d`), shown.name === `${n}d`]),
+    ...[7, 30, 90].map(n => [lastDays(n), link(`${n}d`), shown.name === `${n}d`]),
     ...['month', 'quarter', 'year'].map(kind => [t(`period.${kind}`), link(kind), shown.kind === kind]),
   ];
   const step = (name, label, arrow) =>
     name
       ? h('a', { class: 'button square', href: link(name), 'aria-label': label, title: label }, icon(arrow, 14))
       : h('span', { class: 'button square off', 'aria-hidden': 'true' }, icon(arrow, 14));
-  const steps = () =>
-    h(
-      'div',
-      { class: 'steps' },
-      step(shown.earlier, t('period.earlier'), 'left'),
-      h('b', {}, title(shown)),
-      step(shown.later, t('period.later'), 'right'),
-    );
   return h(
     'div',
     { class: 'period' },
-    h('div', { class: 'period-controls' }, choices(t('period'), options), shown.kind === 'days' ? null : steps(), more),
-    h(
-      'p',
-      { class: 'period-dates' },
-      h('b', {}, dateRange(shown)),
-      shown.complete ? null : h('span', { class: 'tag warned' }, t('period.unfinished')),
-      comparison ? h('span', {}, t('period.compared', { days: dateRange(comparison) })) : null,
-    ),
+    periodMenu(/^\d+d$/.test(shown.name) ? lastDays(parseInt(shown.name)) : title(shown), options, ...more),
+    !isDays && [step(shown.earlier, t('period.earlier'), 'left'), step(shown.later, t('period.later'), 'right')],
   );
 }
+
+/** @type {(response: {period: Period, comparison?: Days}) => HTMLElement} The dates that a view covers and compares. */
+export const periodDates = ({ period: shown, comparison }) =>
+  h(
+    'p',
+    { class: 'period-dates' },
+    h('b', {}, dateRange(shown)),
+    shown.complete ? null : h('span', { class: 'tag warned' }, t('period.unfinished')),
+    comparison ? h('span', {}, t('period.compared', { days: dateRange(comparison) })) : null,
+  );

@@ -1,24 +1,29 @@
 // Shows whom a playbook would have reached, and has the buttons that change, pause, resume or end it.
 import { may } from './api.js';
-import { h, t, num, pct, playbookName, topTier } from './ui.js';
+import { h, t, about, num, pct, playbookName, topTier } from './ui.js';
 import { openDialog } from './dialog.js';
 import { apply, editButton, mayManage, review } from './edits.js';
 import { caution } from './fit.js';
 import { formLink } from './one-off.js';
-import { figure } from './uplift.js';
 import { reminderEdits, REMINDER_TAG } from './templates.js';
 
 /** @typedef {import('./edits.js').Edits} Edits */
 
-/** @type {(reach: Object) => HTMLElement} */
-function totals(reach) {
-  const counts = { ...reach, skipped: reach.triggered - reach.entered },
-    count = (key, index) => figure(['', '− ', '− ', '= '][index] + t(`reach.${key}`), h('b', {}, num(counts[key])));
-  return h('dl', { class: 'results' }, ['triggered', 'skipped', 'held_out', 'actions'].map(count));
+/** @type {(start: [string, number], losses: [string, number][], rest: number) => HTMLElement} A subtraction. */
+export function tally(start, losses, rest) {
+  const row = ([label, n], sign = '') => h('div', {}, h('dt', {}, label), h('dd', {}, sign + num(n)));
+  return h('dl', { class: 'tally' }, row(start), losses.map(loss => row(loss, '− ')), row([t('reach.actions'), rest]));
 }
 
-/** @type {(reach: Object, isEstimate: boolean, figures?: typeof totals) => HTMLElement[]} Whom it would have reached. */
-export function reachFigures(reach, isEstimate, figures = totals) {
+/** @type {(skipped: Object<string, number>, cap: ?Object) => [string, number][]} Consent and a cap always have a row. */
+export function skips(skipped, cap) {
+  const others = Object.keys(skipped).filter(reason => !['consent', 'again', 'cap'].includes(reason)),
+    reasons = [...others, 'consent', skipped.again && 'again', (cap || skipped.cap) && 'cap'].filter(Boolean);
+  return reasons.map(reason => [t(reason === 'condition' ? 'tally.outside' : `skipped.${reason}`), skipped[reason] ?? 0]);
+}
+
+/** @type {(reach: Object, isEstimate: boolean, cap?: Object) => HTMLElement[]} Whom it would have reached. */
+export function reachFigures(reach, isEstimate, cap) {
   const { conversion, holdout, detectable_lift: lift, detectable_lift_at_half: atHalf } = reach,
     needed = rise => rise !== null && conversion * (1 + rise) < 1 && pct(conversion * (1 + rise), 1),
     helpsToRaise = !reach.enough && holdout < 0.5 && needed(atHalf) && needed(atHalf) !== needed(lift);
@@ -28,19 +33,24 @@ export function reachFigures(reach, isEstimate, figures = totals) {
     needed(lift) && t('reach.lift', { x: needed(lift) }),
     helpsToRaise && t('reach.half', { a: pct(+holdout, 2), x: needed(atHalf) }),
     !needed(lift) && !helpsToRaise && t('reach.no.lift'),
-    isEstimate && t('reach.estimate'),
   ];
-  return [h('h3', {}, t('reach.title')), figures(reach), h('p', { class: 'footnote' }, sentences.filter(Boolean).join(' '))];
+  const title = h('h3', {}, t('reach.title'), isEstimate && t('aside', { x: t('origin.estimated') }));
+  const losses = [...skips(reach.skipped, cap), [t('reach.held_out'), reach.held_out]];
+  return [title, tally([t('reach.triggered'), reach.triggered], losses, reach.actions), about(sentences.filter(Boolean).join(' '), isEstimate && t('reach.estimate'))];
 }
 
-/** @type {(reach: Object, figures?: typeof totals) => Array} The same, and whether that is enough for a verdict. */
-export function outlook(reach, figures) {
+/** @type {(reach: Object, cap?: Object) => Array} The same, and whether that is enough for a verdict. */
+export function outlook(reach, cap) {
   if (!reach.triggered && reach.estimated.includes('clicks')) return [caution(t('reach.clicks'))];
   const verdict = reach.enough ? h('b', {}, t('reach.enough')) : caution(t(reach.holdout ? 'reach.few' : 'reach.blind'));
-  return [reachFigures(reach, reach.estimated.length > 0, figures), verdict];
+  return [reachFigures(reach, reach.estimated.length > 0, cap), verdict];
 }
 
-/** @type {(playbook: {definition: ?Object, source: string}) => boolean} A one-off campaign is, until it is sent. */
+/**
+ * A playbook can be changed while it is in force. A one-off campaign can be changed only if it was made in the cockpit,
+ * and its send time is still ahead.
+ * @type {(playbook: {definition: ?Object, source: string}) => boolean}
+ */
 export const isChangeable = ({ definition, source }) =>
   Boolean(definition) && (!definition.trigger.once || (source === 'edit' && Date.parse(definition.trigger.once) > Date.now()));
 
@@ -54,10 +64,14 @@ export const latestDefinition = (edits, id) =>
     .flatMap(({ changes }) => changes)
     .find(({ kind, name, after }) => kind === 'playbook' && name === id && after)?.after;
 
-/** @type {(edits: ?Edits, name: string, tools: ?Array) => *} What this user may do with a playbook, followed by `tools`. */
-export function playbookControls(edits, name, tools) {
+/**
+ * Returns what this user may do with a playbook. `urgent` is the one button that its state calls for, and `others` are
+ * for its menu.
+ * @type {(edits: ?Edits, name: string) => {notice?: *, urgent?: *, others?: Array}}
+ */
+export function playbookControls(edits, name) {
   const playbook = playbooksOf(edits).find(each => each.name === name);
-  if (!playbook) return tools && h('div', { class: 'buttons' }, tools);
+  if (!playbook) return {};
   const { paused, source, definition } = playbook,
     isOneOff = Boolean(definition?.trigger.once),
     { revision } = edits,
@@ -80,13 +94,18 @@ export function playbookControls(edits, name, tools) {
   const repairs = definition?.trigger.tag === REMINDER_TAG && topTier() ? reminderEdits(edits.objects, topTier()) : [],
     isStale = repairs.length > 0;
   const link = { class: 'button', href: formLink({ change: name }) };
-  const buttons = [
-    mayManage() && isChangeable(playbook) && h('a', link, t('playbook.change'), h('span', { class: 'sr' }, which)),
-    isStale && mayChange && button('playbook.update', words => review({ revision, changes: repairs }, words)),
-    !paused && may('export') && button(stop, pause),
-    paused && mayChange && button('playbook.resume', resume),
-    source === 'edit' && mayChange && button('playbook.end', end),
-  ];
-  const notice = paused ? 'playbook.paused' : isStale && 'playbook.stale';
-  return [notice && caution(t(notice)), h('div', { class: 'buttons' }, buttons, tools)];
+  const stopButton = !paused && may('export') && button(stop, pause),
+    isSending = isOneOff && !isChangeable(playbook),
+    update = isStale && mayChange && button('playbook.update', words => review({ revision, changes: repairs }, words)),
+    notice = paused ? 'playbook.paused' : isStale && 'playbook.stale';
+  return {
+    notice: notice && caution(t(notice)),
+    urgent: isSending ? stopButton : paused ? mayChange && button('playbook.resume', resume) : update,
+    others: [
+      mayManage() && isChangeable(playbook) && h('a', link, t('playbook.change'), h('span', { class: 'sr' }, which)),
+      paused && update,
+      !isSending && stopButton,
+      source === 'edit' && mayChange && button('playbook.end', end),
+    ],
+  };
 }

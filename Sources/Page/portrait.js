@@ -26,9 +26,8 @@ function valueOf(type, value) {
   return typeof value === 'boolean' ? truthName(type, value) : h('bdi', {}, value);
 }
 
-/** @type {(row: {tags?: string[]}) => HTMLElement[]} */
-export const tagsOf = row =>
-  (structure(row.tags) ?? []).map(name => h('span', { class: 'tag persona' }, tagName(name)));
+/** @type {(row: {tags?: string[]}) => string[]} */
+export const tagNames = row => (structure(row.tags) ?? []).map(tagName);
 
 /** @type {(row: {consents?: Object<string, ?boolean>}) => HTMLElement[]} Marks the consents that a customer refused. */
 export const refusalsOf = row =>
@@ -119,24 +118,21 @@ function indicesCard(indices) {
   );
 }
 
-/** @type {(portrait: Object) => ?HTMLElement} */
-function preferencesCard({ favourites = {}, actions = {}, hours, weekdays }) {
-  const favourite = ({ value, orders }) =>
-      h('div', {}, h('bdi', {}, value), ' ', h('small', {}, t('n.orders', { n: orders }))),
-    busiest = (counts, name) => {
-      const most = Math.max(...counts);
-      return favourite({ value: name(counts.indexOf(most)), orders: most });
-    };
+/** @type {(customer: Object) => (HTMLElement | false)} */
+export function preferencesCard(customer) {
+  const rows = Object.entries(structure(customer.portrait)?.favourites ?? {})
+    .filter(([, values]) => values.length)
+    .map(([name, values]) => [fieldName(name), h('bdi', {}, values.slice(0, MAX_FAVOURITES).map(({ value }) => value).join(t('comma')))]);
+  return rows.length > 0 && card({ title: t('preferences'), kind: 'preferences' }, pairs(rows));
+}
+
+/** @type {(portrait: Object) => (HTMLElement | false)} When the customer orders, and what they click. */
+function habitsCard({ actions = {}, busiest_hour: busiest, weekdays }) {
+  const counted = (name, n) => [name, ' ', h('small', {}, t('n.orders', { n }))],
+    most = Math.max(...weekdays);
   const rows = [
-    ...Object.entries(favourites)
-      .filter(([, values]) => values.length)
-      .map(([name, values]) => [fieldName(name), values.slice(0, MAX_FAVOURITES).map(favourite)]),
-    ...(hours.some(Boolean)
-      ? [
-          [t('feature.weekday'), busiest(weekdays, i => weekdayName(i + 1))],
-          [t('feature.hour'), busiest(hours, hourName)],
-        ]
-      : []),
+    ...(most ? [[t('feature.weekday'), counted(weekdayName(weekdays.indexOf(most) + 1), most)]] : []),
+    ...(busiest ? [[t('feature.hour'), counted(hourName(busiest.hour), busiest.orders)]] : []),
     ...Object.entries(actions)
       .filter(([, action]) => action.last)
       .map(([name, action]) => [
@@ -148,15 +144,11 @@ function preferencesCard({ favourites = {}, actions = {}, hours, weekdays }) {
         ],
       ]),
   ];
-  return rows.length
-    ? card({ title: t('preferences'), note: t('preferences.note'), kind: 'preferences' }, pairs(rows))
-    : null;
+  return rows.length > 0 && card({ title: t('habits'), kind: 'habits' }, pairs(rows));
 }
 
-/** @type {(customer: Object) => ?HTMLElement} */
-export function portraitCards(customer) {
-  const portrait = structure(customer.portrait);
-  if (!portrait) return null;
-  const cards = [attributesCard(customer), indicesCard(portrait.indices), preferencesCard(portrait)];
-  return h('div', { class: 'card-grid' }, cards);
-}
+/** @type {(customer: Object) => Array} */
+export const portraitCards = customer =>
+  structure(customer.portrait)
+    ? [attributesCard(customer), habitsCard(customer.portrait), indicesCard(customer.portrait.indices)]
+    : [];

@@ -16,13 +16,14 @@ import {
   num,
   pct,
   money,
+  heading,
+  sections,
 } from './ui.js';
 import { arrowKeys, explain, folded, scrolling, sum } from './charts.js';
-import { moved, selectionChips } from './customers.js';
 import { groupingName, groupName, hourName, weekdayName } from './labels.js';
-import { changeFrom, dateRange } from './periods.js';
+import { changeFrom, dateRange, lastDays, periodMenu } from './periods.js';
 import { regionsCard } from './regions.js';
-import { nobody } from './selection.js';
+import { nobody, listFilters, moved } from './selection.js';
 
 /**
  * @typedef {{customers: number, where: string}} Cell
@@ -87,30 +88,30 @@ const share = (name, cell, total, links) => ({
   aside: pct(cell.customers / total),
 });
 
-/** @type {(attribute: Object, total: number, links: Links) => HTMLElement} */
+/** @type {(attribute: Object, total: number, links: Links) => ?HTMLElement} */
 function attributeCard(attribute, total, links) {
   const rest = [
     [t('portraits.other'), attribute.other],
     [t('unknown'), attribute.unknown],
   ].filter(([, cell]) => cell?.customers);
-  return card(
-    { title: groupingName(attribute), note: t('portraits.share'), kind: 'distribution' },
-    bars([
-      ...attribute.values.map(group => share(groupName(attribute, group), group, total, links)),
-      ...rest.map(([name, cell]) => ({ ...share(name, cell, total, links), isRest: true })),
-    ]),
-  );
+  const rows = [
+    ...attribute.values.filter(group => group.customers).map(group => share(groupName(attribute, group), group, total, links)),
+    ...rest.map(([name, cell]) => ({ ...share(name, cell, total, links), isRest: true })),
+  ];
+  // An attribute that all customers share tells nobody apart.
+  return rows.length > 1 ? card({ title: groupingName(attribute), kind: 'distribution' }, bars(rows)) : null;
 }
 
 /** @type {(response: Object, links: Links) => ?HTMLElement} */
 function tagsCard({ tags, total }, links) {
   if (!tags.length) return null;
   const rows = tags.map(tag => share(tagName(tag.name), tag, total, links)).sort((a, b) => b.count - a.count);
-  return card({ title: t('tags'), note: t('portraits.tags.note'), kind: 'distribution' }, bars(rows));
+  return card({ title: t('tags'), kind: 'distribution' }, bars(rows));
 }
 
 const countsOrders = ({ by_sales: values }) => values.some(({ sales }) => sales.revenue === null);
-const isCompared = ({ by_sales: values }) => values.every(({ sales }) => sales.orders_before !== null);
+const isCompared = ({ by_sales: values, isWithheld }) =>
+  !isWithheld && values.every(({ sales }) => sales.orders_before !== null);
 
 /** @type {(dimension: Object, days: number, links: Links) => HTMLElement} */
 function dimensionCard(dimension, days, links) {
@@ -254,8 +255,9 @@ function missingParts(response) {
 }
 
 /** @type {(response: Object) => ?string} Says what the changes compare, or why there are none. */
-function comparisonNote({ regions, dimensions, sales_period: period, comparison, days }) {
+function comparisonNote({ regions, dimensions, sales_period: period, comparison, days, isWithheld }) {
   if (!regions && !dimensions.length) return null;
+  if (isWithheld) return t('shift.withheld');
   if (!comparison) return t('sales.not.compared', { n: days });
   return t('sales.compared', { a: dateRange(period), b: dateRange(comparison) });
 }
@@ -275,9 +277,16 @@ function disclosure(response) {
 }
 
 // A list's customers may have stopped ordering long ago. For the whole shop, 90 days leave room for a comparison.
-const windowOf = query => query.days ?? (query.segment || selectionChips('portraits', query).length ? 365 : 90);
+const windowOf = query => query.days ?? (query.segment || listFilters(query).length ? 365 : 90);
 
 const cardGrid = cards => (cards.some(Boolean) ? h('div', { class: 'card-grid' }, cards) : null);
+
+/** @type {(response: Object, query: Object) => Object} Drops the changes if the selection alone may explain them. */
+function withheldIfSelected(response, query) {
+  if (!response.selects_on_behaviour && !Object.values(moved(query)).some(Boolean)) return response;
+  const dimensions = response.dimensions.map(dimension => ({ ...dimension, isWithheld: true }));
+  return { ...response, dimensions, comparison: null, isWithheld: true };
+}
 
 export default {
   every: 60000,
@@ -290,39 +299,31 @@ export default {
       ladder: q.ladder,
       dimension: q.dimension,
       region: q.region,
-    }),
+    }).then(response => withheldIfSelected(response, q)),
   figures: response => response.total,
+  period({ days }, { q }) {
+    const options = [30, 90, 365].map(n => [lastDays(n), href('portraits', { ...q, days: n }), n === days]);
+    return h('div', { class: 'period' }, periodMenu(lastDays(days), options));
+  },
   render(response, { q }) {
     const { total, days, attributes, dimensions, regions } = response,
-      links = linksOf(q),
-      chips = selectionChips('portraits', q),
-      selection = chips.length ? h('div', { class: 'chips' }, chips) : null;
-    if (!total) return h('div', { class: 'stack' }, nobody(), selection);
-    const windows = [30, 90, 365].map(n => [t('n.days', { n }), links.view({ days: n }), n === days]),
-      lead = comparisonNote(response) ?? t('portraits.lead');
+      links = linksOf(q);
+    if (!total) return nobody();
+    const list = h('a', { href: links.narrowed(null) }, t('portraits.list'));
     return h(
       'div',
       { class: 'stack' },
-      h(
-        'header',
-        { class: 'who' },
-        h('div', {}, h('h1', {}, t('portraits.title', { n: total })), h('p', { class: 'lead' }, lead)),
-        h(
-          'div',
-          { class: 'tools' },
-          choices(t('period'), windows),
-          h('a', { class: 'button', href: links.narrowed(null) }, t('now.all', { n: total })),
-        ),
-      ),
-      selection,
+      heading(t('portraits.title', { n: total }), comparisonNote(response) ?? t('portraits.lead'), list),
       regionsCard(response, links, q.measure),
       cardGrid([
         tagsCard(response, links),
         ...attributes.filter(({ name }) => name !== regions?.attribute).map(one => attributeCard(one, total, links)),
       ]),
-      cardGrid(dimensions.map(dimension => dimensionCard(dimension, days, links))),
-      byRungCard(response, links),
-      byTimeCard(response, links),
+      // Long lists stand beside long ones.
+      cardGrid(dimensions.toSorted((a, b) => b.by_sales.length - a.by_sales.length).map(one => dimensionCard(one, days, links))),
+      response.by_rung
+        ? sections({ patterns: [byRungCard(response, links), byTimeCard(response, links)] })
+        : byTimeCard(response, links),
       disclosure(response),
     );
   },

@@ -14,7 +14,7 @@ import { mapFor } from './tiles.js';
  */
 
 const MEASURES = {
-  revenue: { name: () => t('money'), text: money, short: roundMoney },
+  revenue: { name: () => t('money'), text: money, short: x => roundMoney(x, 1e3) },
   repeat_rate: { name: () => t('kpi.repeat_rate'), text: pct, short: pct },
   risk: { name: () => t('risk'), text: riskText, short: riskText },
   customers: { name: () => t('people'), text: num, short: num },
@@ -119,10 +119,9 @@ function ranking(regions, attribute, measure, available) {
   ];
   const columns = [
     { head: fieldName(attribute), cell: name },
-    ...available.map(key => ({
+    ...available.filter(key => key === 'revenue' || key === measure).map(key => ({
       head: MEASURES[key].name(),
       num: true,
-      class: key !== 'revenue' && key !== measure ? 'hide-s' : null,
       cell: region => h(key === measure ? 'b' : 'span', {}, shown(region, key)),
     })),
   ];

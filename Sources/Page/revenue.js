@@ -1,6 +1,22 @@
 // The Revenue view: revenue by month, and how many customers order again after their first month.
 import { address, ask, behind, scope, url } from './api.js';
-import { h, s, t, about, icon, card, table, num, pct, money, shortMoney, roundMoney, monthName, zh } from './ui.js';
+import {
+  h,
+  s,
+  t,
+  about,
+  icon,
+  card,
+  table,
+  num,
+  pct,
+  money,
+  shortMoney,
+  roundMoney,
+  monthName,
+  zh,
+  heading,
+} from './ui.js';
 import { asTable, explain, plot, round, scrolling, text, wide } from './charts.js';
 import { download, openDialog, selectField } from './dialog.js';
 import { dateRange, dayCount, during } from './periods.js';
@@ -45,7 +61,7 @@ function headline({ months, within_noise: isNoise, filter }) {
     before > 0 && t('revenue.year.before', { x: shortMoney(before) }),
     revenue > 0 && fresh !== null && t('revenue.share', { x: pct(fresh / revenue) }),
   ].filter(Boolean);
-  return h('header', {}, h('h1', {}, title), lead.length ? h('p', { class: 'lead' }, lead.join(' ')) : null);
+  return heading(title, lead.join(' '), reportButton(months));
 }
 
 /** @type {(month: Month) => HTMLElement[]} */
@@ -189,6 +205,7 @@ function cohortsCard(cohorts) {
   return card(
     { title, note: t('cohorts.note') },
     scrolling(title, table(columns, rows, { caption: title, kind: 'cohorts' })),
+    rows.some(cohort => cohort.includes_earlier) && h('p', { class: 'small footnote' }, t('cohorts.earlier')),
   );
 }
 
@@ -201,7 +218,6 @@ function disclosure(cohorts) {
     t('revenue.meaning'),
     t('revenue.no.guests'),
     known.length && [
-      rows.some(cohort => cohort.includes_earlier) && t('cohorts.earlier'),
       known.some(cell => !cell.complete) && t('cohorts.unfinished'),
       known.length < cells.length && t('cohorts.unknown'),
     ],
@@ -221,7 +237,7 @@ function reportButton(months) {
       download(url('report', { ...values, where: scope(address().q), filter_name: scopeName(address().q) })),
     );
   };
-  return h('button', { type: 'button', class: 'button', onclick }, icon('file', 14), t('monthly.open'));
+  return h('button', { type: 'button', onclick }, icon('file', 14), t('monthly.open'));
 }
 
 const hasRevenue = ({ months }) => months.some(month => month.revenue > 0);
@@ -236,9 +252,7 @@ export default {
   figures: hasRevenue,
   render(response) {
     const { months, cohorts } = response;
-    if (!hasRevenue(response))
-      return h('header', {}, h('h1', {}, t('revenue.none')), h('p', { class: 'lead' }, t('revenue.none.note')));
-    const top = h('div', { class: 'with-action' }, headline(response), reportButton(months));
-    return h('div', { class: 'stack' }, top, monthsCard(months), cohortsCard(cohorts), disclosure(cohorts));
+    if (!hasRevenue(response)) return heading(t('revenue.none'), t('revenue.none.note'));
+    return h('div', { class: 'stack' }, headline(response), monthsCard(months), cohortsCard(cohorts), disclosure(cohorts));
   },
 };

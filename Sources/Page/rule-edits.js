@@ -1,10 +1,10 @@
 // A manager's tools in the Rules view: Apply, labels, presets, removal, and the history with Undo.
 import { address, ask, href, keep, typed } from './api.js';
-import { h, t, small, card, clock, day, rungName, topTier, zh, DAY } from './ui.js';
+import { h, t, small, clock, day, rungName, topTier, zh, DAY } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { difference, differs, isOneOff, objectName } from './difference.js';
 import { apply, editButton, review } from './edits.js';
-import { caution } from './fit.js';
+import { caution, foldedCard } from './fit.js';
 import { withReminder } from './templates.js';
 import { authorName, knownReason } from './refusals.js';
 
@@ -31,7 +31,7 @@ const changesTo = (edits, rules, alter) =>
 export const applyButton = (edits, changed) =>
   editButton(t('edit.apply'), 'primary', async () => {
     // The draft still has the last valid number of such a field.
-    const invalid = document.querySelector('.editor:not([hidden]) input[aria-invalid=true]');
+    const invalid = document.querySelector('.editor input[aria-invalid=true]');
     if (invalid) return invalid.focus();
     const { q } = address(),
       changes = changesTo(edits, changed(), (part, rule) => (part.when = typed(q[rule.key]))),
@@ -71,7 +71,7 @@ export function ruleButton(edits, rule) {
 }
 
 /** @type {(edits: Edits) => HTMLElement} */
-const presetButton = ({ presets, revision }) =>
+export const presetButton = ({ presets, revision }) =>
   editButton(t('edit.preset'), 'button', () => {
     const title = t('edit.preset.title'),
       fields = [selectField('preset', title, presets.map(name => [name, t(`preset.${name}`)]))];
@@ -138,9 +138,11 @@ export function editNotices(edits, only) {
 function undoOutlook({ undo }) {
   const count = (key, n) => n > 0 && [' ', t(key, { n })],
     limits = h('p', {}, t('edit.undo.sent'), count('edit.undo.entered', undo.entered_since));
-  if (!undo.restores) return [caution(`${t(undo.latest ? 'edit.undo.late' : 'edit.undo.older')} ${t('edit.undo.remains')}`), limits];
+  const reason = undo.reason && t(`edit.undo.${undo.reason}`);
+  if (undo.reason === 'nothing_to_restore') return [h('p', {}, reason)];
+  if (reason) return [caution(undo.reason === 'unknown' ? reason : `${reason} ${t('edit.undo.remains')}`), limits];
   const waits = [count('edit.undo.waits', undo.waits_restored), count('edit.undo.ends', undo.waits_ended)];
-  return [h('p', {}, t('edit.undo.restores'), waits), limits];
+  return [h('p', {}, t('edit.undo.restores'), waits, ' ', t('edit.undo.unsent')), limits];
 }
 
 /**
@@ -152,20 +154,16 @@ function undoButton({ revision: n, changes, undoes }, history, kind, label) {
     isRestored = each => each.kind !== 'pause' && JSON.stringify(latest(history, each).after) === JSON.stringify(each.after),
     stands = each => each.state !== 'overridden' && (each.state !== 'replaced' || isRestored(each));
   if (!changes.every(stands) || (isSend && changes[0].before)) return null;
-  const title = t(isSend ? 'edit.stop' : 'edit.undo', { n }),
+  const title = label ?? t(isSend ? 'edit.stop' : 'edit.undo', { n }),
     stops = changes.every(each => each.kind === 'playbook' && !each.before),
     body = preview => (stops ? caution(t('edit.stop.text')) : (preview.undo.restores || !undoes) && undoOutlook(preview)),
     options = { title, action: isSend ? title : t('undo'), body };
-  return editButton(label ?? title, kind, () => review({ revision: history[0].revision, undo: n }, options));
+  return editButton(title, kind, () => review({ revision: history[0].revision, undo: n }, options));
 }
 
-/** @type {(edits: Edits) => HTMLElement} The buttons above the rules. */
-export function editTools(edits) {
-  const [last] = edits.history,
-    undo = last && !last.undoes && isOfRules(last) && undoButton(last, edits.history, 'button', t('edit.undo.last')),
-    jump = editButton(t('edit.history'), 'button', () => document.querySelector('.edit-history').scrollIntoView());
-  return h('div', { class: 'buttons' }, undo, last && jump, presetButton(edits));
-}
+/** @type {(edits: Edits) => *} */
+export const undoLastButton = ({ history, history: [last] }) =>
+  last && !last.undoes && isOfRules(last) && undoButton(last, history, 'text', t('edit.undo.last'));
 
 /** @type {(entry: Object, history: Object[]) => HTMLElement} */
 function historyEntry(entry, history) {
@@ -198,5 +196,5 @@ export function historyCard({ history }) {
   };
   const older = editButton(t('edit.older'), 'text', extend);
   extend();
-  return card({ title: t('edit.history'), kind: 'edit-history' }, list, older);
+  return foldedCard({ title: t('edit.history'), kind: 'edit-history' }, list, older);
 }

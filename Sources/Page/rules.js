@@ -9,29 +9,29 @@ import {
   card,
   copier,
   day,
-  person,
+  table,
   rung,
   rungName,
   ladderName,
   warningName,
   tagName,
   mark,
-  colour,
+  heading,
   note,
   num,
   pct,
   ordered,
 } from './ui.js';
 import { fault, inWords, meaning, numbers } from './meaning.js';
-import { caution, fitCard, fitNotes } from './fit.js';
-import { backtestParts } from './backtest.js';
-import { delays, evaluation, keptSentence, pendingMoves, precedence, waitingMoves } from './delays.js';
-import { loadEdits, mayManage, tagChange } from './edits.js';
+import { caution, fitNotes, foldedCard } from './fit.js';
+import { backtestCard } from './backtest.js';
+import { delays, evaluation, keptCount, keptSentence, precedence, waitingMoves } from './delays.js';
+import { loadEdits, mayManage, moveList } from './edits.js';
 import { explained } from './refusals.js';
 import { newTierButton } from './new-tier.js';
 import { numberAdvice, typedNumber, unambiguous } from './numbers.js';
 import { useDraftFit } from './sentences.js';
-import { applyButton, editNotices, editTools, historyCard, isJustChanged, ruleButton } from './rule-edits.js';
+import { applyButton, editNotices, historyCard, isJustChanged, presetButton, ruleButton, undoLastButton } from './rule-edits.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,
@@ -68,9 +68,9 @@ async function preview(x, q) {
   }
 }
 
-// The editor spells out the factor 1 of base_risk, so that a new percentage does not renumber the fields after it.
-const withFactors = rule => rule.replace(/(\+\s*)base_risk\b/g, (_, plus) => `${plus}1 * base_risk`),
-  withoutFactors = rule => rule.replace(/(\+\s*)1 \* base_risk\b/g, '$1base_risk');
+// The editor spells out the factor 1 of base_risk and horizon, so that a new value does not renumber the fields after it.
+const withFactors = rule => rule.replace(/\+\s*(?=base_risk\b)|\brecency\s*[<>]=?\s*(?=horizon\b)/g, start => `${start}1 * `),
+  withoutFactors = rule => rule.replace(/(\+\s*)1 \* (?=base_risk\b)|(\brecency\s*[<>]=?\s*)1 \* (?=horizon\b)/g, '$1$2');
 const withoutNumbers = rule => withFactors(rule).replace(/[\d.\s]/g, '');
 
 /** @type {(rule: string, i: number, x: string) => string} */
@@ -79,29 +79,33 @@ function withNumber(rule, i, x) {
   return rule.slice(0, start) + x + rule.slice(start + value.length);
 }
 
-// One rule as a sentence. A button opens it for changes: by a number in its words, or as it is written.
+/** @type {(rule: Object) => HTMLElement} Only the first of a rule's cases is spelt out. The editor has them all. */
+function summary({ expression, unless }) {
+  const words = expression === null ? h('span', {}, t('rules.rest')) : inWords(expression, true),
+    others = [...words.querySelectorAll(':scope > .or')].slice(1),
+    more = others.length > 0 && h('span', { class: 'tag' }, t('rules.cases', { n: others.length }));
+  for (const other of others) other.remove();
+  return h('p', { class: 'sentence' }, words, expression && unless, ' ', more);
+}
+
+// Changes one rule: by a number in its words, or as it is written.
 function editor(rule, change, apply) {
   const { key, expression } = rule,
     own = numbers(withFactors(expression)),
-    outcome = h('span', {}),
-    actions = h('div', { class: 'buttons' }, apply && [apply, discard(), outcome]),
-    sentence = h('p', { class: 'sentence' }),
     words = h('p', { class: 'meaning' }),
+    others = h('p', { class: 'meaning' }),
     problem = h('div', { class: 'problem', id: `${key}-problem`, role: 'alert' }),
     label = rule.ladder ? rungName(rule.ladder, rule.rung) : rule.tag ? tagName(rule.tag) : warningName(rule.warning);
   let text = address().q[key] ?? expression,
     isFresh = true;
   const isInForce = () => withoutNumbers(text) === withoutNumbers(expression),
     say = () => {
-      sentence.replaceChildren(inWords(text, isInForce()), rule.unless ?? '');
-      actions.hidden = !apply || typed(text) === expression;
       // The fitted values follow the draft, while the fields keep their focus.
-      const values = h('p', {}, meaning(text, () => '', { isInForce: isInForce() })).querySelectorAll('.fitted');
-      words.querySelectorAll('.fitted').forEach((node, i) => (node.textContent = values[i]?.textContent));
+      const values = h('p', {}, meaning(withFactors(text), () => '', { isInForce: isInForce() })).querySelectorAll('.fitted');
+      node.querySelectorAll('.fitted').forEach((each, i) => (each.textContent = values[i]?.textContent));
     };
   const tell = next => {
     text = next;
-    outcome.textContent = '';
     say();
     change(key, typed(next) === expression ? null : next, isFresh);
     isFresh = false;
@@ -119,13 +123,13 @@ function editor(rule, change, apply) {
     },
   });
   source.value = text;
-  const field = (i, unit, percent) => {
+  const field = (i, unit, derived) => {
     const initial = numbers(withFactors(text)).map(number => number.value),
-      value = percent?.value ?? initial[i],
+      value = derived?.value ?? initial[i],
       was = own[i]?.value,
       suffix = numbers(withFactors(text))[i].unit,
       // The rule language writes minutes as m, which people also use for months.
-      measure = percent ? '%' : suffix === 'm' ? 'min' : suffix || unit;
+      measure = derived ? unit || '%' : suffix === 'm' ? 'min' : suffix || unit;
     const box = h('span', { class: `entry ${initial[i] === was ? '' : 'set'}` }),
       input = h('input', {
         value: unambiguous(value),
@@ -134,7 +138,7 @@ function editor(rule, change, apply) {
         size: Math.max(2, value.length),
         'aria-label': t('rules.number', { name: label, n: i + 1 }),
         onfocus: () => (isFresh = true),
-        onkeydown: event => event.key === 'Enter' && !event.isComposing && !actions.hidden && apply.click(),
+        onkeydown: event => event.key === 'Enter' && !event.isComposing && typed(text) !== expression && apply?.click(),
         // The field then shows how "3 months" was read.
         onchange: () => {
           if (input.getAttribute('aria-invalid') === 'false') input.value = unambiguous(String(typedNumber(input.value, measure)));
@@ -142,12 +146,12 @@ function editor(rule, change, apply) {
         oninput: () => {
           const read = typedNumber(input.value, measure),
             entered = String(read),
-            isNumber = read >= 0 && !(percent && read > 100);
+            // A derived value is rounded, so typing it again restores the exact numbers.
+            next = (derived?.numbers(entered) ?? [entered]).map((x, k) => (entered === value ? initial[i + k] : x)),
+            isNumber = next.every(x => x >= 0) && !(measure === '%' && read > 100);
           input.setAttribute('aria-invalid', !isNumber);
           problem.textContent = isNumber ? '' : numberAdvice(input.value, measure);
           if (!isNumber) return;
-          // A percentage is rounded, so typing it again restores the exact numbers.
-          const next = (percent?.numbers(entered) ?? [entered]).map((x, k) => (entered === value ? initial[i + k] : x));
           box.classList.toggle('set', next[0] !== was);
           tell(withoutFactors(next.reduce((rule, x, k) => withNumber(rule, i + k, x), withFactors(text))));
           source.value = text;
@@ -156,34 +160,23 @@ function editor(rule, change, apply) {
     box.append(input, unit ? h('i', {}, unit) : '');
     return box;
   };
-  const draw = () =>
-    words.replaceChildren(h('span', { class: 'part' }, meaning(withFactors(text), field, { isInForce: isInForce() })));
-  say();
+  // Only the first case is in the open.
+  const draw = () => {
+    words.replaceChildren(h('span', {}, meaning(withFactors(text), field, { isInForce: isInForce() })));
+    others.replaceChildren(...[...words.querySelectorAll(':scope > * > .or')].slice(1));
+  };
   draw();
-  const which = () => h('span', { class: 'sr' }, t('aside', { x: label })),
-    fold = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text'), which()), source),
-    isOpen = text !== expression || (rule.ladder && rule.ladder === address().q.edit),
-    form = h('div', { class: 'editor', hidden: !isOpen }, words, problem, actions, fold),
-    onclick = ({ currentTarget: button }) => {
-      form.hidden = !form.hidden;
-      button.setAttribute('aria-expanded', !form.hidden);
-      words.querySelector('input')?.select();
-    };
-  fold.open = !words.querySelector('input') || !isInForce();
+  const title = [t(others.firstChild ? 'rules.text.cases' : 'rules.text'), h('span', { class: 'sr' }, t('aside', { x: label }))],
+    isOpen = !words.querySelector('input') || Boolean(words.querySelector('abbr')) || !isInForce() || Boolean(others.querySelector('.set')),
+    fold = h('details', { open: isOpen }, h('summary', {}, icon('right', 12), title), others, source),
+    node = h('div', { class: 'editor' }, words, fold, problem);
   return {
     key,
-    button: h(
-      'button',
-      { type: 'button', class: 'text edit', 'aria-expanded': String(!form.hidden), onclick },
-      t('rules.edit'),
-      which(),
-    ),
-    node: [form, sentence],
+    node,
     // Where the fault is, if it is here.
-    show(refusal, summary) {
+    show(refusal) {
       say();
-      if (words.querySelector('[aria-invalid=true]')) return;
-      outcome.textContent = refusal ? '' : summary;
+      if (node.querySelector('input[aria-invalid=true]')) return;
       source.setAttribute('aria-invalid', refusal !== null);
       problem.replaceChildren(
         ...(refusal ? [fault(typed(text), refusal.offset ?? 0), h('p', {}, refusal.detail)] : []),
@@ -200,10 +193,11 @@ const isForNonBuyers = ({ expression, yearly_spend: spend }) =>
   spend === 0 && (!expression || /(^|&&)\s*orders_total\s*(==\s*0|<=\s*0|<\s*1)\s*($|&&)/.test(expression));
 
 // Warns if a rung holds so few or so many of the ladder's customers that it separates nobody.
-export function imbalance(entry, customers, rungs) {
+export function imbalance(ladder, entry, customers, rungs) {
   const share = customers / total(rungs, 'customers');
   if (rungs.length < 2 || !((share < 0.02 && !isForNonBuyers(entry)) || share >= 0.9)) return null;
-  return caution(t(share < 0.02 ? 'rules.few' : 'rules.most', { x: pct(Math.floor(share * 1000) / 1000 || share, 1) }));
+  const x = pct(Math.floor(share * 1000) / 1000 || share, 1);
+  return caution(rungName(ladder, entry.rung) + t('colon') + t(share < 0.02 ? 'rules.few' : 'rules.most', { x }));
 }
 
 const notice = words => (words ? h('p', { class: 'kept' }, words) : null);
@@ -211,13 +205,7 @@ const notice = words => (words ? h('p', { class: 'kept' }, words) : null);
 // What the draft would do.
 function effects(x) {
   const p = x.preview;
-  if (!p) return '';
-  if (p.refused !== undefined)
-    return card(
-      { title: t('preview') },
-      h('p', { class: 'problem' }, p.refused ? t('rule.refused') : p.detail),
-      discard(),
-    );
+  if (!p || p.refused !== undefined) return '';
   // A draft can move nobody just because the margin keeps everybody, and the preview must then say so.
   const ladders = x.ladders.filter(l => [...p.moves, ...draftOf(x, address().q)].some(each => each.ladder === l.name));
   const sizes = ladder => {
@@ -230,98 +218,54 @@ function effects(x) {
           after = key => r[key] + total(entering, key) - total(leaving, key);
         return { ...r, after: after('customers'), spendAfter: after('yearly_spend') };
       });
-    const revenueShare = r =>
-      t('preview.revenue', { x: pct(Math.max(0, r.spendAfter) / revenue), was: pct(r.yearly_spend / revenue) });
-    // Why a changed rung would hold another share than its rule suggests.
-    const reasons = ({ rung: name }) => {
-      const rule = address().q[rungKey(ladder.name, name)],
-        kept = p.kept?.find(each => each.ladder === ladder.name && each.rung === name),
-        words = rule && [keptSentence(kept, ladder, rule), rule.includes('percentile') ? t('preview.ranked') : ''].join(' ');
-      return words?.trim() ? h('span', { class: 'small kept' }, words) : null;
-    };
-    const most = Math.max(...rows.flatMap(r => [r.customers, r.after]), 1);
-    return h(
-      'ul',
-      { class: 'stages' },
-      rows.map(r =>
-        h(
-          'li',
-          { class: colour(ladder.name, r.rung) },
-          rung(ladder.name, r.rung),
-          h('b', {}, num(r.after)),
-          h(
-            'span',
-            { class: 'stage-change' },
-            r.after === r.customers
-              ? '='
-              : `${r.after > r.customers ? '+' : '−'}${num(Math.abs(r.after - r.customers))}`,
-          ),
-          h(
-            'span',
-            { class: 'bar', 'aria-hidden': 'true' },
-            h('i', { style: { width: `${(r.after / most) * 100}%` } }),
-            h('u', { style: { left: `${(r.customers / most) * 100}%` } }),
-          ),
-          h(
-            'span',
-            { class: 'small' },
-            t('preview.share', { x: pct(r.after / (total(rows, 'after') || 1)) }),
-            revenue > 0 && [t('comma'), revenueShare(r)],
-          ),
-          reasons(r),
-          imbalance(r, r.after, rows),
-        ),
-      ),
-    );
+    const shift = (before, after) => (before === after ? after : [before, ' → ', h('b', {}, after)]),
+      all = total(rows, 'customers') || 1;
+    const columns = [
+      { head: ladderName(ladder.name), cell: r => rung(ladder.name, r.rung) },
+      { head: t('nav.customers'), num: true, cell: r => [shift(num(r.customers), num(r.after)), t('aside', { x: pct(r.after / all) })] },
+      revenue > 0 && {
+        head: t('preview.revenue'),
+        num: true,
+        cell: r => shift(pct(r.yearly_spend / revenue), pct(Math.max(0, r.spendAfter) / revenue)),
+      },
+    ];
+    return [
+      table(columns.filter(Boolean), rows, { caption: t('preview'), kind: 'plain' }),
+      p.kept?.some(each => each.ladder === ladder.name && keptCount(each)) && small(t('preview.kept')),
+      notice(waitingMoves(moves)),
+      rows.map(r => imbalance(ladder.name, r, r.after, rows)),
+    ];
   };
+  // Why a changed rung would hold another share than its rule suggests.
+  const reasons = ladder =>
+    ladder.rungs.map(({ rung: name }) => {
+      const rule = address().q[rungKey(ladder.name, name)],
+        kept = p.kept?.find(each => each.ladder === ladder.name && each.rung === name);
+      return rule && [keptSentence(kept, ladder, name, rule), rule.includes('percentile') && t('preview.ranked')];
+    });
   const move = m =>
     h(
       'li',
-      {},
-      h(
-        'div',
-        { class: 'happening' },
-        m.from === null ? t('newcomers') : rung(m.ladder, m.from),
-        icon('right', 12),
-        rung(m.ladder, m.to),
-        h(m.where ? 'a' : 'span', { class: m.where && 'text', href: behind(m) }, t('n.customers', { n: m.customers })),
-      ),
-      h(
-        'p',
-        { class: 'small' },
-        m.sample.slice(0, 3).flatMap((id, i) => [i ? ' · ' : '', person(id)]),
-      ),
+      { class: 'happening' },
+      m.from === null ? t('newcomers') : rung(m.ladder, m.from),
+      icon('right', 12),
+      rung(m.ladder, m.to),
+      h('b', {}, h(m.where ? 'a' : 'span', { class: m.where && 'text', href: behind(m) }, t('n.customers', { n: m.customers }))),
     );
   return card(
-    { title: t('preview'), note: t('preview.note'), kind: 'draft' },
+    { title: t('preview'), kind: 'draft' },
     p.fit?.private && !x.edits ? caution(t('preview.refit')) : null,
     p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
-    ladders.map(ladder => [sizes(ladder), notice(waitingMoves(p.moves.filter(m => m.ladder === ladder.name)))]),
-    p.moves.length
-      ? [h('h3', {}, t('preview.moves')), h('ul', { class: 'moves' }, p.moves.slice(0, 12).map(move))]
-      : null,
-    p.prospects_moved ? small(t('preview.prospects', { n: p.prospects_moved })) : null,
-    p.tags?.length ? [h('h3', {}, t('tags')), h('ul', { class: 'moves' }, p.tags.map(tagChange))] : null,
-    p.events && !isFiles() ? h('p', { class: 'warning' }, icon('alert'), t('preview.events', { n: p.events })) : null,
-    h(
-      'div',
-      { class: 'buttons' },
-      applyDraft(x),
-      copier(p.configuration, t('rules.copy'), x.edits ? 'button' : 'primary'),
-      discard(),
-    ),
+    ladders.map(sizes),
+    moveList(p, move),
     !x.edits && small(t('preview.how')),
-    h(
-      'details',
-      {},
-      h('summary', {}, icon('right', 12), t('rules.configuration')),
-      small(t('preview.replaces')),
-      h('pre', { tabindex: 0 }, p.configuration),
+    about(
+      ladders.map(reasons),
+      p.prospects_moved && t('preview.prospects', { n: p.prospects_moved }),
+      x.edits && copier(p.configuration, t('rules.copy'), 'button'),
     ),
   );
 }
-const applyDraft = x => x.edits && applyButton(x.edits, () => draftOf(x, address().q));
-const discard = () => h('a', { class: 'button', href: href('rules') }, t('rules.discard'));
 
 const version = (v, i) =>
   h(
@@ -334,12 +278,11 @@ const version = (v, i) =>
     v.customers ? h('span', { class: 'quiet-text' }, t('rules.moved', { n: v.customers })) : null,
   );
 
-const headline = x =>
-  x.preview?.moved !== undefined
-    ? t(x.preview.tags?.length ? 'rules.draft.tags' : 'rules.draft', { n: x.preview.moved, all: x.preview.customers })
-    : x.preview
-      ? t('rule.refused')
-      : t(rulesOf(x).length ? 'rules.title' : 'rules.none');
+/** @type {(preview: Object) => string} */
+function outcome({ refused, detail, moved: n, customers: all, tags }) {
+  if (refused !== undefined) return refused ? t('rule.refused') : detail;
+  return t(tags?.length ? 'rules.draft.tags' : 'rules.draft', { n, all });
+}
 
 export default {
   async load({ q }) {
@@ -350,21 +293,30 @@ export default {
   },
   figures: () => true,
   render(x) {
-    const title = h('span', {}, headline(x)),
-      panel = h('div', { class: 'effects' }, effects(x)),
+    const isEditing = Boolean(address().q.edit || x.preview),
+      panel = h('div', { class: 'effects beside' }),
+      apply = x.edits && applyButton(x.edits, () => draftOf(x, address().q)),
+      [status, action] = [h('b', { role: 'status' }), h('span', {})],
+      see = h('button', { type: 'button', class: 'text', onclick: () => panel.scrollIntoView() }, t('preview.see')),
+      discard = h('a', { class: 'quiet', href: href('rules') }, t('cancel')),
+      bar = h('div', { class: 'card draft-bar' }, h('p', {}, status), see, discard, action),
       editors = [];
     let waiting = 0,
       turn = 0;
     const show = () => {
-      useDraftFit(x.preview?.fit);
-      const summary = x.preview?.detail ?? headline(x);
-      for (const one of editors) one.show(x.preview?.refused === one.key ? x.preview : null, summary);
+      const p = x.preview,
+        isValid = p && p.refused === undefined;
+      useDraftFit(p?.fit);
+      for (const one of editors) one.show(p?.refused === one.key ? p : null);
       panel.replaceChildren(effects(x));
-      title.textContent = headline(x);
+      see.hidden = action.hidden = !isValid;
+      status.textContent = p ? outcome(p) : t(x.edits ? 'edit.hint' : 'rules.hint');
+      if (isValid && !action.contains(apply)) action.replaceChildren(apply ?? copier(p.configuration, t('rules.copy'), 'primary'));
     };
     const change = (key, text, isFirst) => {
       const q = { revision: x.edits?.revision, ...address().q, [key]: text };
       keep(q, isFirst);
+      status.textContent = t('loading');
       clearTimeout(waiting);
       turn += 1;
       const mine = turn;
@@ -377,117 +329,72 @@ export default {
         } catch (error) {
           if (!(error instanceof Refusal)) throw error;
           note(t('unanswered'));
-          return;
         }
-        // Whoever does not see the panel is told.
-        const { top, bottom } = panel.getBoundingClientRect();
-        if (!x.edits && (top > innerHeight - 100 || bottom < 100))
-          note(headline(x), [t('preview.see'), () => panel.scrollIntoView({ block: 'center' })]);
-        else document.getElementById('live').textContent = headline(x);
       }, 300);
     };
-    const entry = (rule, head, warning, kept) => {
-      const one = rule.expression === null ? null : editor(rule, change, applyDraft(x));
+    const entry = (rule, head) => {
+      const one = isEditing && rule.expression !== null && editor(rule, change, apply),
+        count = h('a', { href: behind(rule) }, t('n.customers', { n: rule.customers })),
+        kept = !isEditing && keptCount(rule.kept) > 0 && h('small', {}, t('kept.count', { n: keptCount(rule.kept) }));
       if (one) editors.push(one);
       return h(
         'li',
         {},
-        h(
-          'div',
-          { class: 'rule-head' },
-          head,
-          one?.button,
-          ruleButton(x.edits, rule),
-          h('a', { class: 'text', href: behind(rule) }, t('n.customers', { n: rule.customers })),
-        ),
-        warning,
-        one ? one.node : h('p', { class: 'sentence' }, t('rules.rest')),
-        notice(kept),
+        h('div', { class: 'rule-head' }, h('h3', {}, head(rule)), isEditing && ruleButton(x.edits, rule), count),
+        one ? one.node : h('div', { class: 'rule-body' }, summary(rule), kept),
       );
     };
     const rules = rulesOf(x),
-      severity = w => h('span', { class: `tag ${w.severity === 'low' ? '' : 'warned'}` }, t(`severity.${w.severity}`));
+      list = (own, head) => h('ol', { class: 'rules' }, own.map(rule => entry(rule, head)));
     const rungs = l => [
-      h(
-        'ol',
-        { class: 'rules' },
-        ordered(l.name)
-          .flatMap(name => rules.filter(r => r.ladder === l.name && r.rung === name))
-          .map(r =>
-            entry(
-              r,
-              h('h3', {}, mark(l.name, r.rung), rungName(l.name, r.rung)),
-              imbalance(l.rungs.find(({ rung: name }) => name === r.rung), r.customers, l.rungs),
-              keptSentence(r.kept, l, r.expression),
-            ),
-          ),
+      list(
+        ordered(l.name).flatMap(name => rules.filter(r => r.ladder === l.name && r.rung === name)),
+        r => [mark(l.name, r.rung), rungName(l.name, r.rung)],
       ),
-      notice(pendingMoves(l.rungs)),
-      delays(l) ? small(delays(l)) : null,
-      newTierButton(x.edits, l.name),
+      l.rungs.map(r => imbalance(l.name, r, r.customers, l.rungs)),
+      notice(delays(l)),
     ];
     // The main ladder and the warnings are open, and whatever else the draft or the last edit changes.
-    const folded = (name, own, list, kind = '') =>
-      h(
-        'details',
-        { class: `card ${kind}`, open: own.some(r => address().q[r.key] || isJustChanged(x.edits, r)) },
-        h('summary', {}, icon('right', 12), h('b', {}, name)),
-        h('div', { class: 'card-body' }, list),
-      );
-    const list = (own, head) =>
-      h(
-        'ol',
-        { class: 'rules' },
-        own.map(rule => entry(rule, h('h3', {}, head(rule)))),
-      );
+    const folded = (title, own, list, kind) =>
+      foldedCard({ title, kind, isOpen: own.some(r => address().q[r.key] || isJustChanged(x.edits, r)) }, list);
     const main = x.ladders.find(l => l.name === address().q.edit) ?? x.ladders[0],
       more = x.ladders.filter(l => l !== main);
     const warnings = rules.filter(r => r.warning),
-      tags = rules.filter(r => r.tag),
-      since = x.since && x.history.find(v => v.at <= x.since && !v.refit)?.at;
+      tags = rules.filter(r => r.tag);
     const isFirst = own => !address().q.edit && own.some(rule => isJustChanged(x.edits, rule)),
       [first, rest] = [[], []],
       add = (own, node) => (isFirst(own) ? first : rest).push(node);
-    if (main) add([{ ladder: main.name }], card({ title: ladderName(main.name), note: evaluation(main) }, rungs(main)));
+    if (main) add([{ ladder: main.name }], card({ title: ladderName(main.name) }, rungs(main)));
+    const warningList = list(warnings, w => h('span', { class: w.severity }, warningName(w.warning)));
     if (warnings.length)
-      rest.push(card({ title: t('warnings') }, list(warnings, w => [warningName(w.warning), severity(w)])));
+      rest.push(isEditing && main ? folded(t('warnings'), warnings, warningList) : card({ title: t('warnings'), note: t('warnings.note') }, warningList));
     if (tags.length) add(tags, folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'));
     for (const l of more) {
       const own = rules.filter(r => r.ladder === l.name),
-        body = [small(evaluation(l)), rungs(l), ruleButton(x.edits, { ladder: l.name })];
+        body = [rungs(l), newTierButton(x.edits, l.name), ruleButton(x.edits, { ladder: l.name })];
       add(own, folded(ladderName(l.name), own, body));
     }
-    const backtest = backtestParts(x.rules_version);
+    const lead = rules.length ? x.edits && !isEditing && undoLastButton(x.edits) : t('rules.none.note'),
+      actions = !isEditing && [
+        rules.length && h('a', { href: href('rules', { edit: main?.name ?? 'all' }) }, t('rules.edit')),
+        x.edits && [main && newTierButton(x.edits, main.name), presetButton(x.edits)],
+      ];
+    const cards = h('div', { class: 'column' }, first, rest, !isEditing && [backtestCard(x.rules_version), x.edits && historyCard(x.edits)]);
     const view = h(
       'div',
       { class: 'stack' },
-      h(
-        'header',
-        {},
-        h('h1', {}, title),
-        h(
-          'p',
-          { class: 'lead' },
-          since && !isFiles() ? [t('rules.since', { day: day(since, true) }), ' '] : null,
-          rules.length ? t(x.edits ? 'edit.hint' : 'rules.hint') : t('rules.none.note'),
-        ),
-        x.edits && [editNotices(x.edits), editTools(x.edits)],
-      ),
-      h(
-        'div',
-        { class: 'columns' },
-        h('div', { class: 'column' }, first, rest),
-        h('div', { class: 'column beside' }, panel, x.edits && historyCard(x.edits), fitCard(x), backtest.card),
-      ),
+      heading(t(rules.length ? 'rules.title' : 'rules.none'), lead, actions),
+      x.edits && editNotices(x.edits),
+      x.needs_fit && x.fit.state !== 'in_force' && caution(t('fit.needed')),
+      isEditing ? h('div', { class: 'columns' }, cards, panel) : cards,
       about(
+        x.ladders.map(l => [evaluation(l), l.rungs.map(r => keptSentence(r.kept, l, r.rung, r.expression))]),
         rules.map(r => r.prospects && t('rules.prospects', { n: r.prospects, tier: rungName(r.ladder, r.rung) })),
-        warnings.length && t('warnings.note'),
-        tags.length && t('tags.note'),
         fitNotes(x),
-        backtest.statistics,
         x.history.length &&
           !isFiles() && [h('h2', {}, t('versions')), h('ol', { class: 'versions' }, x.history.map(version))],
       ),
+      isEditing && bar,
     );
     show();
     return view;

@@ -1,12 +1,11 @@
-// Saved segments: choosing one as the filter, and saving, comparing and deleting it.
-import { session, segments, ask, change, chosenSegment, filter, href, isFiles, may, renew, unscoped } from './api.js';
-import { h, t, small, day, identifier, money, num, ordered, pct, rung, table } from './ui.js';
+// Saved segments: saving, comparing and deleting one.
+import { session, ask, change, filter, href, isFiles, may, renew, unscoped } from './api.js';
+import { h, t, day, identifier, money, num, ordered, pct, rung, table } from './ui.js';
 import { builder } from './builder.js';
 import { inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, loadEdits, mayManage, review } from './edits.js';
 import { caution } from './fit.js';
 import { inWords } from './meaning.js';
-import { dropDown } from './selection.js';
 
 /** @typedef {{id: number, name: string, where: string, author: ?string, time: string, problem?: string}} Segment */
 
@@ -36,7 +35,7 @@ const nameField = value =>
 /** @type {(where: string) => (HTMLElement | false)} Saves a finished rule as a segment, and lists its customers. */
 export const saveButton = where =>
   maySave() &&
-  editButton(t('groups.save'), 'button', () =>
+  editButton(t('groups.save'), 'text', () =>
     openDialog({ title: t('segment.new'), action: t('save'), fields: [nameField()] }, async values => {
       const name = values.name.trim();
       if (!name) throw new InvalidField('name', t('segment.name.wanted'));
@@ -109,31 +108,21 @@ async function compare({ name, where }) {
   openDialog({ title, text, action: t('segment.show'), fields }, () => showCustomers({ segment: name }));
 }
 
-/** @type {(segment: Segment) => HTMLElement} */
-const description = ({ where, author, time }) =>
-  small(inWords(where), ' · ', author, ' ', day(time));
+/** @type {(q: Object<string, string>) => HTMLElement} Opens the builder with the view's filters as its conditions. */
+export const newSegmentButton = q => editButton(t('segment.new'), null, () => edit(filter({ ...q, segment: null })));
 
-/** @type {(address: {view: string, q: Object<string, string>}) => ?HTMLElement} */
-export function segmentBar({ view, q }) {
-  const isList = view === 'customers',
-    segment = chosenSegment(q),
-    isUsable = segment && !segment.problem,
-    known = [...new Set([...segments.map(({ name }) => name), q.segment].filter(Boolean))];
-  if (!known.length && !isList) return null;
-  const options = [['', t('segment.none')], ...known.map(name => [name, name])],
-    button = (key, act) => editButton(t(key), 'button', () => act(segment)),
-    problem = segment ? t('segment.broken', { x: segment.problem }) : t('segment.gone');
-  return h(
-    'section',
-    { class: 'segments', 'aria-label': t('segment') },
-    known.length > 0 &&
-      dropDown({ id: 'segment', 'aria-label': t('segment') }, options, q.segment, name => change({ segment: name })),
-    isUsable && button('segment.compare', compare),
-    isList && isUsable && mayManage() && button('segment.tag', makeTag),
-    isList && segment && maySave() && [button('segment.edit', edit), button('delete', remove)],
-    isList && button('segment.new', () => edit(filter({ ...q, segment: null }))),
-    isList && !segment && h('a', { class: 'text', href: href('customers', { groups: 'kmeans' }) }, t('groups')),
-    isList && isUsable && description(segment),
-    q.segment && !isUsable && h('p', { class: 'problem', role: 'alert' }, problem),
-  );
+/** @type {(segment?: Segment) => ?HTMLElement} */
+export const segmentDescription = segment =>
+  segment && !segment.problem
+    ? h('span', { class: 'aside' }, inWords(segment.where), segment.author && ` · ${segment.author}, ${day(segment.time)}`)
+    : null;
+
+/** @type {(segment?: Segment) => Array} The items of a menu. */
+export function segmentActions(segment) {
+  if (!segment) return [];
+  const button = (key, act, kind) => editButton(t(key), kind, () => act(segment));
+  return [
+    !segment.problem && [button('segment.compare', compare), mayManage() && button('segment.tag', makeTag)],
+    maySave() && [button('segment.edit', edit), button('segment.delete', remove, 'problem')],
+  ];
 }

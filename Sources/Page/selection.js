@@ -1,36 +1,91 @@
-// The filter by attribute and tag, which stands above every view that follows it.
-import { names, ask, href, change, scope, scopeKeys, unscoped, spellings, Refusal } from './api.js';
-import { h, t, small, icon, tagName, zh } from './ui.js';
+// What a view is narrowed to: the filters of its URL in words, and the values that there are to choose from.
+import { names, ask, scope, scopeKeys, spellings, days, hasContacts } from './api.js';
+import { h, t, icon, tagName, ladderName, money, rungName, warningName } from './ui.js';
 import { groupingName, groupName } from './labels.js';
 import { grouped } from './regions.js';
+import { inWords } from './meaning.js';
+import { daysName, during, splitName } from './periods.js';
 
 const MAX_AGE_MS = 300000;
 
 /** @type {() => Object[]} The attributes that rules can read. */
-const attributes = () => (names.attributes ?? []).filter(attribute => attribute.type !== 'contact');
+export const attributes = () => (names.attributes ?? []).filter(attribute => attribute.type !== 'contact');
 
 /** @type {(texts: string[]) => string} The URL's value for these texts. `spellings` reverses it. */
 const encoded = texts => (texts.length === 1 && !texts[0].startsWith('[') ? texts[0] : JSON.stringify(texts));
 
 /** @type {(attribute: Object, chosen: string) => string} Words for a value from the URL. */
-function chosenName(attribute, chosen) {
+export function chosenName(attribute, chosen) {
   if (attribute.type === 'text') return spellings(chosen).join(' / ');
   const [from, to] = chosen.split('..').map(end => (end === '' ? null : +end));
   return groupName(attribute, { value: chosen === 'true', from, to });
 }
 
-/** @type {(q: Object<string, string>) => string[]} The keys of the filter by attribute and tag that are in use. */
-const usedKeys = q => scopeKeys(q).filter(key => key !== 'segment' && scope({ [key]: q[key] }));
+/** @type {(q: Object<string, string>) => Object} The filters by moves and order dates, as request parameters. */
+export const moved = ({ moved, on, from, to, ordered, min_orders, first_ordered, split }) => ({
+  ...(moved && { moved, on, from, to }),
+  ...(ordered && { ordered, min_orders }),
+  first_ordered,
+  split,
+});
 
-/** @type {(key: string, value: string) => [string, string]} A label and the value in words. */
-function described(key, value) {
-  const attribute = attributes().find(({ name }) => key === `is.${name}`);
-  return attribute ? [groupingName(attribute), chosenName(attribute, value)] : [t('tag'), tagName(value)];
+/** @type {(q: Object<string, string>) => string} */
+export function move(q) {
+  const ladder = names.ladders.find(l => l.name === q.on) ?? names.ladders[0],
+    called = name =>
+      name &&
+      !['none', 'any'].includes(name) &&
+      ladder &&
+      name
+        .split(',')
+        .map(one => rungName(ladder.name, one))
+        .join(' / '),
+    words = { from: called(q.from), to: called(q.to), days: during(q.moved) };
+  if (q.from === 'none') return t(words.to ? 'moved.new.to' : 'moved.new', words);
+  if (words.from) return t(words.to ? 'moved.from.to' : 'moved.from', words);
+  return words.to ? t('moved.to', words) : t('moved', { ...words, ladder: ladder ? ladderName(ladder.name) : '' });
+}
+
+/** @type {(q: Object<string, string>) => string} */
+export const orderedIn = q =>
+  q.min_orders > 1 ? t('filter.ordered.times', { n: +q.min_orders, days: daysName(q.ordered) }) : daysName(q.ordered);
+
+/** @typedef {{keys: string[], label: string, words: string | Node}} Filter One that is in use, with its keys in the URL. */
+
+/** @type {(q: Object<string, string>) => Filter[]} The segment, attributes and tag, which all views follow. */
+export const scopeFilters = q =>
+  scopeKeys(q)
+    .filter(key => scope({ [key]: q[key] }))
+    .map(key => {
+      const attribute = attributes().find(({ name }) => key === `is.${name}`),
+        keys = [key];
+      if (attribute) return { keys, label: groupingName(attribute), words: chosenName(attribute, q[key]) };
+      return key === 'segment' ? { keys, label: t('segment'), words: q[key] } : { keys, label: t('tag'), words: tagName(q[key]) };
+    });
+
+/** @type {(q: Object<string, string>) => Filter[]} The filters that only lists have. */
+export function listFilters(q) {
+  const one = (key, label, words, ...more) => (q[key] ? [{ keys: [key, ...more], label, words: words(q[key]) }] : []);
+  return [
+    ...names.ladders.flatMap(l => one(`in.${l.name}`, ladderName(l.name), name => rungName(l.name, name))),
+    ...one('silent', t('filter.silent'), n => t('n.days', { n: +n })),
+    ...one('spent', t('filter.spent', { n: days() }), money),
+    ...one('total', t('filter.total'), money),
+    ...one('warning', t('warning'), warningName),
+    ...one('q', t(hasContacts() ? 'filter.contact' : 'filter.id'), String),
+    ...one('moved', t('filter.moved'), () => move(q), 'on', 'from', 'to'),
+    ...one('first_ordered', t('cohorts.first'), daysName),
+    ...one('split', t('orders.kept'), splitName),
+    ...one('ordered', t('step.ordered'), () => orderedIn(q), 'min_orders'),
+    ...one('rule', t('rule.label'), inWords),
+  ];
 }
 
 /** @type {(q: Object<string, string>) => string} The segment's name and the rest of the filter, in words. */
 export const scopeName = q =>
-  [q.segment, ...usedKeys(q).map(key => described(key, q[key]).join(t('colon')))].filter(Boolean).join(' · ');
+  scopeFilters(q)
+    .map(({ keys: [key], label, words }) => (key === 'segment' ? words : label + t('colon') + words))
+    .join(' · ');
 
 /** @type {() => Promise<Map<string, string[]>>} The values of each attribute and dimension, as the URL writes them. */
 async function loadValues() {
@@ -59,14 +114,15 @@ async function loadValues() {
   return values;
 }
 
-// The values cost a scan of all customers, so they are loaded only when the filter is opened.
 const cache = { names: null, at: 0, values: null };
 
-const isFresh = () => cache.names === names && Date.now() - cache.at < MAX_AGE_MS;
+/** @type {() => ?Map<string, string[]>} */
+export const loadedValues = () => (cache.names === names ? cache.values : null);
 
 /** @type {typeof loadValues} */
 export async function knownValues() {
-  if (!isFresh()) Object.assign(cache, { names, at: Date.now(), values: await loadValues() });
+  if (!loadedValues() || Date.now() - cache.at > MAX_AGE_MS)
+    Object.assign(cache, { names, at: Date.now(), values: await loadValues() });
   return cache.values;
 }
 
@@ -75,79 +131,6 @@ export function dropDown(attributes, options, chosen, act) {
   const items = options.map(([value, words]) => h('option', { value, selected: value === chosen }, words)),
     select = h('select', { ...attributes, onchange: event => act(event.target.value) }, items);
   return h('span', { class: `select ${chosen && !options[0][0] ? 'set' : ''}` }, select, icon('down', 14));
-}
-
-/** @type {(key: string, label: string, options: string[][], chosen?: string, all?: string) => HTMLElement} */
-export function field(key, label, options, chosen, all = t('all')) {
-  const select = dropDown({ id: key }, [['', all], ...options], chosen, value => change({ [key]: value }));
-  return h('div', { class: 'field' }, h('label', { for: key }, label), select);
-}
-
-/** @type {(chosen: Object<string, string>) => HTMLElement[]} */
-function fields(chosen) {
-  // The Chinese page sorts by pinyin. The English page serves all other locales, so it sorts as the browser's does.
-  const { compare } = new Intl.Collator(zh() ? 'zh-CN' : undefined, { numeric: true }),
-    sorted = options => options.toSorted(([, a], [, b]) => compare(a, b));
-  const ofAttribute = attribute => {
-    const key = `is.${attribute.name}`,
-      values = new Set([...(cache.values.get(attribute.name) ?? []), chosen[key]].filter(Boolean)),
-      options = [...values].map(value => [value, chosenName(attribute, value)]);
-    return field(key, groupingName(attribute), attribute.type === 'text' ? sorted(options) : options, chosen[key]);
-  };
-  const tags = sorted((names.tags ?? []).map(({ name }) => [name, tagName(name)]));
-  return [...attributes().map(ofAttribute), ...(tags.length ? [field('tagged', t('tag'), tags, chosen.tagged)] : [])];
-}
-
-/** @type {(chosen: Object<string, string>) => HTMLElement} */
-function picker(chosen) {
-  const isLoaded = () => cache.names === names,
-    panel = h('div', { class: 'card fields' }, isLoaded() ? fields(chosen) : t('loading'));
-  const ontoggle = async event => {
-    if (!event.target.open || (isFresh() && panel.children.length)) return;
-    try {
-      await knownValues();
-      panel.replaceChildren(...fields(chosen));
-    } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
-      panel.replaceChildren(t('unanswered'));
-    }
-  };
-  return h('details', { ontoggle }, h('summary', { class: 'button' }, icon('right', 12), t('scope')), panel);
-}
-
-/** @type {(label: string, words: string | Node, without: string) => HTMLElement} A filter that a click removes. */
-export const removable = (label, words, without) =>
-  h(
-    'a',
-    { class: 'chip', href: without },
-    h('span', {}, label, t('colon'), h('bdi', {}, words)),
-    icon('close', 12),
-    h('span', { class: 'sr' }, t('remove')),
-  );
-
-/**
- * Returns the filter's controls, or null if there is nothing to filter by.
- * @param {{view: string, q: Object<string, string>}} address
- * @param {{customers: number, omitted: string[]} | undefined} report What a filtered report says about its filter.
- * @returns {?HTMLElement}
- */
-export function scopeBar({ view, q }, report) {
-  if (!attributes().length && !names.tags?.length) return null;
-  const keys = usedKeys(q),
-    without = changes => href(view, { ...q, page: null, ...changes }),
-    chip = key => removable(...described(key, q[key]), without({ [key]: null }));
-  // The charts explain the other omissions themselves.
-  const omitted = ['old_orders', 'alerts']
-    .filter(name => report?.omitted.includes(name))
-    .map(name => [' ', t(`omitted.${name}`)]);
-  return h(
-    'section',
-    { class: 'scope', 'aria-label': t('scope') },
-    picker(Object.fromEntries(keys.map(key => [key, q[key]]))),
-    keys.map(chip),
-    keys.length > 1 ? h('a', { class: 'text', href: without(unscoped()) }, t('scope.clear')) : null,
-    report && small(t('scope.count', { n: report.customers }), omitted),
-  );
 }
 
 /** @type {() => HTMLElement} Stands in for a view whose filter matches nobody. */

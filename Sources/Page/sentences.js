@@ -4,7 +4,7 @@ import { h, t, rich, num, pct, exactMoney, money, describedFeature, DAY } from '
 import { COMPARISON, MULTIPLE, STATISTIC, lowered } from './terms.js';
 
 const MODEL_VALUE = /(?<![\w.])(churn_risk|base_risk|p_alive|expected_orders|expected_spend|horizon)\b/;
-const SILENCE = { recency: 'silence', since_order: 'silence', idle: 'absence' };
+export const SILENCE = { recency: 'silence', since_order: 'silence', idle: 'absence' };
 const IDIOMS = { 'orders_total==1': 'say.once', 'usual_gap>=1d': 'say.repeated' };
 const GAP = /^(usual|typical)_gap$/,
   MONTHLY_GAP = 30;
@@ -53,7 +53,7 @@ function quantity(feature, x, isExact) {
 
 /** @type {(feature: string, right: string, scale?: number) => ?string} The right side, times `scale`. */
 function limit(feature, right, scale = 1) {
-  const [, number, isDays] = right.match(/^([\d.]+)(d)?$/) ?? [];
+  const [, number, isDays] = right.match(/^(-?[\d.]+)(d)?$/) ?? [];
   if (number) return quantity(feature, scale * number * (isDays ? DAY : 1), scale === 1);
   const [, factor = 1, term, extra = 0] = right.match(MULTIPLE),
     [times, days] = [factor * scale, extra * scale],
@@ -91,10 +91,19 @@ export function editableStanding(text, field) {
   return [...words, h('span', { class: 'fitted' }, x && t('colon') + t(`bound.${sign}`, { x }))];
 }
 
-/** @type {(text: string) => ?HTMLElement} What a multiple of the forecast period comes to today. */
-export function horizonDays(text) {
-  const bound = text.includes('horizon') ? recencyBound(text) : null;
-  return bound && h('span', { class: 'fitted' }, t('aside', { x: t('n.days', { n: bound.days }) }));
+/**
+ * Words `recency < 2 * horizon` around a field for the days that it comes to today. It returns null for any other
+ * comparison. `field` gets those days, and a function from days to the factor.
+ * @type {(text: string, field: (days: string, factorOf: (days: string) => string) => *) => ?Array}
+ */
+export function editableHorizon(text, field) {
+  const { sign, days } = (bare(text).endsWith('*horizon') && recencyBound(text)) || {};
+  if (!sign) return null;
+  // The factor is rounded against the rounding of `recencyBound`, so that it gives the typed days again.
+  const round = sign === '>=' || sign === '<' ? Math.floor : Math.ceil,
+    x = field(String(days), entered => String(round((entered * 1e4) / fittedValue('horizon')) / 1e4)),
+    words = rich(`say.silence.${sign[0]}`, { x: rich(`bound.${sign}`, { x }) });
+  return [...words.flat().filter(part => part !== ''), t('aside', { x: t('say.adjusted') })];
 }
 
 /** @type {(text: string) => ?number} `churn_risk >= (a + b * base_risk) / (a + b)` is a fall by a / (a + b). */
@@ -118,13 +127,18 @@ function boundInWords(feature, sign, right) {
   return value && t(`bound.${sign}`, { x: value });
 }
 
-/** @type {(text: string) => ?string} An example says more than the formula of `since_order > 1.1 * usual_gap + 3d`. */
-function lateness(text) {
-  const [, feature, , sign, right] = text.match(COMPARISON),
-    [, factor = 1, term, extra] = right.match(MULTIPLE);
-  if (feature !== 'since_order' || !/[<>]/.test(sign) || !GAP.test(term) || !extra || factor < 1) return null;
-  const x = t(`bound.${sign}`, { x: quantity(feature, (MONTHLY_GAP * factor + +extra) * DAY, false) });
-  return t(`say.late.${sign[0]}`, { x });
+/**
+ * Words `since_order > 1.1 * usual_gap + 3d` by the example of a monthly buyer, which says more than the formula. It
+ * returns null for any other comparison. `field` gets the example's days, and a function from days to the factor.
+ * @type {(text: string, field: (days: string, factorOf: (days: string) => string) => *) => ?Array}
+ */
+export function lateness(text, field) {
+  const [, feature, , sign, right = ''] = text.match(COMPARISON) ?? [],
+    [, factor, term, extra] = right.match(MULTIPLE) ?? [];
+  if (feature !== 'since_order' || !/[<>]/.test(sign) || !GAP.test(term) || !extra || !(factor >= 1)) return null;
+  const days = field(String(+(MONTHLY_GAP * factor + +extra).toFixed(2)), x => String(+((x - extra) / MONTHLY_GAP).toFixed(6))),
+    example = rich('say.late.example', { x: rich(`bound.${sign}`, { x: days }) });
+  return [t(`say.late.${sign[0]}`), h('span', { class: 'example' }, example)];
 }
 
 /** @type {(text: string) => ?string} Words `spend(90d) * 1.25 >= 500` as the comparison with 400 that it is. */
@@ -146,7 +160,7 @@ export function sentence(text) {
     origin = standing(text);
   if (origin && right.startsWith('percentile')) return x ? origin + t('colon') + x : origin;
   if (!x) return null;
-  return lateness(text) ?? phrase(feature, days, sign, x) + (origin ? t('aside', { x: lowered(origin) }) : '');
+  return phrase(feature, days, sign, x) + (origin ? t('aside', { x: lowered(origin) }) : '');
 }
 
 /** @type {(text: string) => ?string} Words for the opposite of a comparison, if it has some of its own. */

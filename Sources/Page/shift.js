@@ -1,7 +1,7 @@
 // The change in revenue against the earlier period: the overview's first sentence, and the card that explains it.
 // The server decides what the sentence says, so that the monthly report says the same.
 import { behind } from './api.js';
-import { h, t, rich, card, fieldName, num, pct, money, shortMoney } from './ui.js';
+import { h, t, rich, card, fieldName, pct, money, shortMoney } from './ui.js';
 import { revenueByDay } from './charts.js';
 import { dateRange } from './periods.js';
 
@@ -23,17 +23,19 @@ const growthText = (growth, isPerDay) =>
   isPerDay ? t('shift.per.day', { x: signed(growth, pct) }) : signed(growth, pct);
 const causeLink = cause => h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value));
 
-/** @type {(cause: Cause, change: Change) => Array} */
-function causeName(cause, change) {
+/** @type {(cause: Cause, change: Change, field?: string) => Array} */
+function causeName(cause, change, field = fieldName(cause.field)) {
   const x = cause.growth === null ? t('shift.from.nothing') : growthText(cause.growth, change.per_day);
-  return [causeLink(cause), t(`shift.cause.${cause.measure}`, { field: fieldName(cause.field).toLowerCase(), x })];
+  return rich(`shift.cause.${cause.measure}`, { field, value: causeLink(cause), x });
 }
 
 /** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
 export function shiftSentence(change) {
   if (!isNews(change)) return null;
+  const named = cause =>
+    rich('shift.named', { cause: h('span', {}, causeName(cause, change, fieldName(cause.field).toLowerCase())) });
   const clause = ({ phrase, causes, from }) => {
-    const name = from.length ? causeLink : cause => causeName(cause, change),
+    const name = from.length ? causeLink : named,
       list = some => h('span', {}, some.map((cause, index) => [index ? t('shift.and') : null, name(cause)]));
     return rich(`shift.${phrase}`, {
       what: t(`shift.subject.${change.subject}`),
@@ -48,12 +50,18 @@ export function shiftSentence(change) {
 
 /**
  * Returns the sentence on the orders that have no customer, or null if there are none.
- * @type {(guests: ?{revenue: number, total: ?number, growth: ?number, per_day: boolean, statement: ?string}) => ?string}
+ * @type {(guests: ?{revenue: number, revenue_before: ?number, total: ?number, growth: ?number, per_day: boolean,
+ *   statement: ?string}) => ?string}
  */
 export function guestsSentence(guests) {
   if (!guests?.statement) return null;
   const change = guests.growth === null ? null : growthText(guests.growth, guests.per_day);
-  return t(`guests.${guests.statement}`, { x: shortMoney(guests.revenue), total: shortMoney(guests.total), change });
+  return t(`guests.${guests.statement}`, {
+    x: shortMoney(guests.revenue),
+    before: shortMoney(guests.revenue_before),
+    total: shortMoney(guests.total),
+    change,
+  });
 }
 
 const row = (name, detail, difference, format = money) =>
@@ -123,9 +131,9 @@ export function revenueCard(overview) {
   const { change } = overview,
     days = chart(overview);
   if (!isNews(change)) return days && card({ title: t('overview.by.day') }, days);
-  const { now, before } = change,
-    listed = [...change.causes, ...change.counterparts],
-    average = ({ revenue, orders }) => (orders ? money(revenue / orders) : '–');
+  const listed = [...change.causes, ...change.counterparts],
+    // The list is left out if it would only repeat the headline.
+    addsToHeadline = listed.length > change.headline.flatMap(clause => [...clause.causes, ...clause.from]).length;
   const causeRow = cause =>
     row(
       causeName(cause, change),
@@ -135,32 +143,21 @@ export function revenueCard(overview) {
     );
   return card(
     { title: t('shift'), note: change.per_day ? t('shift.lengths') : null, kind: 'shift' },
-    h(
-      'div',
-      {},
-      days,
-      h(
-        'ul',
-        { class: 'sizes', 'aria-label': t('shift.how') },
-        row(t('shift.orders'), `${num(before.orders)} → ${num(now.orders)}`, change.from_orders),
-        row(t('shift.size'), `${average(before)} → ${average(now)}`, change.from_order_size),
-      ),
-    ),
+    days,
     h(
       'div',
       {},
       waterfall(change, overview),
-      listed.length ? [h('h3', {}, t('shift.where')), h('ul', {}, listed.map(causeRow))] : null,
+      addsToHeadline ? [h('h3', {}, t('shift.where')), h('ul', {}, listed.map(causeRow))] : null,
     ),
   );
 }
 
 /** @type {(change: ?Change) => Array} Returns the sentences for the view's disclosure. */
-export const shiftNotes = change => [
-  change && t('shift.method'),
+export const shiftNotes = change =>
   isNews(change) && [
+    t('shift.how', { orders: signed(change.from_orders, money), size: signed(change.from_order_size, money) }),
     t('shift.kinds'),
     change.causes.some(cause => cause.switched) && t('shift.same.customers.note'),
     change.causes.some(cause => cause.measure === 'orders') && t('shift.no.amounts'),
-  ],
-];
+  ];

@@ -1,40 +1,8 @@
-// Says where the customers come from, if that is not a live shop: from files, or from the demo.
-import { session, href, isDemo, isFiles, mayUpload } from './api.js';
-import { h, t, rich, icon, card, table, day, dated } from './ui.js';
+// Says what is known about imported orders: up to which day they reach, and how the files were read.
+import { session, href, isFiles, mayUpload } from './api.js';
+import { h, t, icon, card, table, day, dated, totalMoney } from './ui.js';
 
-const MAX_NAMES = 3;
-
-/** @returns {string} The names of the files. A long list is cut short. */
-function fileNames() {
-  const { files } = session.source,
-    names = files.slice(0, MAX_NAMES).join(t('comma'));
-  return files.length > MAX_NAMES ? t('source.more', { names, n: files.length - MAX_NAMES }) : names;
-}
-
-/** @returns {string} The day as of which the files are shown. */
-const until = () => day(session.source.until, true);
-
-/** @type {(time: string) => HTMLElement} What the top bar shows for files, in place of the data's freshness. */
-export const fileBadge = time =>
-  h(
-    'span',
-    { class: 'fresh' },
-    icon('file', 14),
-    h('time', { datetime: time }, t('fresh.at', { time: day(time, true) })),
-  );
-
-/** @returns {HTMLElement | null} The strip above every view, or null for a daemon. */
-export function sourceNotice() {
-  const strip = (name, title, text) =>
-    h('div', { class: 'source' }, icon(name), h('p', {}, h('b', {}, title), ' ', text));
-  if (isDemo()) return strip('info', t('source.demo'), t('source.demo.note'));
-  if (!isFiles()) return null;
-  const words = { n: session.source.files.length, names: h('bdi', {}, fileNames()), day: until() };
-  const link = h('a', { class: 'text', href: href('operations') }, t('reading.check'));
-  return strip('file', rich('source.files', words), [t('source.files.note'), ' ', link]);
-}
-
-/** @type {(kind: string) => ?HTMLElement} The way to the upload, for those who may use it. */
+/** @type {(kind?: string) => ?HTMLElement} The way to the upload, for those who may use it. */
 export const uploadLink = kind =>
   mayUpload() ? h('a', { class: kind, href: href('upload') }, icon('upload', 14), t('nav.upload')) : null;
 
@@ -51,7 +19,6 @@ export function knownOrdersNotice({ orders_known_until: time, orders_are_stale: 
     { class: `strip known ${isStale ? 'warned' : ''}` },
     icon('file'),
     h('p', {}, sentences.filter(Boolean).join(' ')),
-    uploadLink('button'),
   );
 }
 
@@ -67,8 +34,21 @@ export function doubtNotice(lastUpload) {
   );
 }
 
-// Separates the thousands in a total such as `EUR 1234.50 + USD 30.00`, without rounding it.
-const grouped = total => total.replace(/(?<= )\d+/g, digits => BigInt(digits).toLocaleString('en'));
+// The import's doubts have no codes, so they are recognised by their wording. The import report has them in full.
+const DOUBTS = {
+  discount: /^'(?<name>.+?)' looks like '.+' after a discount/,
+  quantity: /^'(?<name>.+?)' (does not rise|rises) with '/,
+  refunded: /^'(?<name>.+?)' seems to be /,
+  missed: /could not be subtracted from any order/,
+  overlap: /the buyer, the amount and the time of an order/,
+  buyer: /^All orders have the same customer|^No customer has a second order/,
+};
+
+/** @type {(text: string) => string} */
+function doubt(text) {
+  const key = Object.keys(DOUBTS).find(each => DOUBTS[each].test(text));
+  return t(`doubt.${key ?? 'other'}`, key && text.match(DOUBTS[key]).groups);
+}
 
 /**
  * @param {{total: string, warnings: string[], rivals: Object[]}} reading
@@ -82,15 +62,15 @@ export function totalCard({ total, warnings, rivals }, choose) {
   };
   const columns = [
     { head: t('reading.rival'), cell: rival => rival.formula },
-    { head: t('rival.total'), cell: rival => grouped(rival.total ?? t('rival.unknown')) },
+    { head: t('rival.total'), cell: rival => totalMoney(rival.total ?? t('rival.unknown')) },
     choose
       ? { head: h('span', { class: 'sr' }, t('rival.choose')), num: true, cell: chooser }
       : { head: t('rival.options'), cell: rival => h('code', {}, rival.options) },
   ];
   return card(
-    { title: t('reading.total', { total: grouped(total) }), kind: 'reading' },
+    { title: t('reading.total', { total: totalMoney(total) }), kind: 'reading' },
     h('p', {}, t('reading.total.note')),
-    warnings.map(text => h('p', {}, h('b', {}, t('reading.doubt')), ' ', h('span', { lang: 'en' }, text))),
+    warnings.map(text => h('p', { class: 'warning', title: text }, icon('alert'), doubt(text))),
     rivals.length ? table(columns, rivals, { caption: t('reading.rival'), kind: 'plain' }) : null,
   );
 }
@@ -101,7 +81,7 @@ function orderCard(order) {
   return card(
     { title: t('reading.order'), note, kind: 'reading' },
     order.rows.map(row => h('p', {}, t('reading.row', { number: `${row.number}` }), h('bdi', {}, row.formula))),
-    h('p', {}, h('b', {}, `= ${grouped(order.amount)}`)),
+    h('p', {}, h('b', {}, `= ${totalMoney(order.amount)}`)),
   );
 }
 

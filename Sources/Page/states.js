@@ -1,7 +1,6 @@
 // What stands in a view's place when there are no figures, or none yet.
-import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped } from './api.js';
-import { h, t, small, icon } from './ui.js';
-import { form } from './entry.js';
+import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
+import { h, t, small, icon, dated } from './ui.js';
 import { uploadLink } from './source.js';
 
 const bone = (width, height) => h('i', { class: 'bone', style: { width, height: `${height}px` } });
@@ -24,7 +23,7 @@ const notice = (kind, name, title, text, ...more) =>
     { class: `notice ${kind}` },
     h('span', { class: 'notice-icon' }, icon(name, 22)),
     h('h1', {}, title),
-    h('p', {}, text),
+    text && h('p', {}, text),
     more,
   );
 const commands = text => h('pre', { tabindex: 0 }, text);
@@ -44,6 +43,50 @@ export function empty() {
     fold = h('details', { class: 'about' }, h('summary', {}, icon('right', 12), t('empty.others')), others);
   return notice('', 'upload', t('empty.title'), t('empty.upload'), uploadLink('primary'), fold);
 }
+// Signing in by name and password.
+function form(enter) {
+  const problem = h('p', { class: 'problem', role: 'alert' }),
+    button = h('button', { class: 'primary' }, t('enter'));
+  const field = (name, type, complete) =>
+    h(
+      'div',
+      { class: 'field' },
+      h('label', { for: name }, t(`enter.${name}`)),
+      h('span', { class: 'entry' }, h('input', { id: name, name, type, autocomplete: complete, required: true })),
+    );
+  const node = h(
+    'form',
+    {
+      class: 'enter',
+      onsubmit: async e => {
+        e.preventDefault();
+        if (button.disabled) return;
+        button.disabled = true;
+        try {
+          await ask('session', {}, Object.fromEntries(new FormData(node)));
+          enter();
+        } catch (error) {
+          const wait = error.problem?.wait_seconds;
+          problem.textContent =
+            error.status === 401
+              ? t('enter.wrong')
+              : wait
+                ? t('enter.wait', { n: Math.ceil(wait / 60) })
+                : t('unanswered');
+          node.querySelector('#password').select();
+          if (wait) await new Promise(done => setTimeout(done, wait * 1000));
+        }
+        button.removeAttribute('disabled');
+      },
+    },
+    field('name', 'text', 'username'),
+    field('password', 'password', 'current-password'),
+    problem,
+    button,
+  );
+  return notice('', 'key', t('enter.title'), null, node, small(t('enter.note')));
+}
+
 export function refused(error, again) {
   const { restored, customers: all } = error.problem ?? {};
   if (error.status === 401 && error.problem.people) return form(again);
@@ -69,6 +112,13 @@ export function refused(error, again) {
       h('progress', { max: all || null, value: all ? restored : null, 'aria-label': t('recovering.title') }),
       small(error.problem.detail ?? t('recovering.note')),
     );
+  const retry = h('button', { type: 'button', class: 'primary', onclick: again }, t('retry')),
+    first = error.problem?.moves_since;
+  // A link to the customers who moved is valid even if the history does not reach its days, as during a reconstruction.
+  if (first !== undefined) {
+    const since = first && small(t('past.since', { day: dated(first) }));
+    return notice('', 'wait', t('moved.unknown'), t('moved.unknown.text'), since, retry);
+  }
   if (!error.isPassing)
     return notice(
       'failed',
@@ -84,6 +134,6 @@ export function refused(error, again) {
     t('error.title'),
     isService ? t('error.text') : t('error.command', { command: isDemo() ? 'rfmd demo' : 'rfmd explore' }),
     isService ? commands([...new Set([service('status'), service('log')])].join('\n')) : null,
-    h('button', { type: 'button', class: 'primary', onclick: again }, t('retry')),
+    retry,
   );
 }

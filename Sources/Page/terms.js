@@ -41,32 +41,24 @@ function statistic(text, number) {
   return rich(`term.${kind}`, { what: [lowered(first), ...rest], x: percent && number(percent) });
 }
 
-// Returns a threshold in words, or null if there are none for it. `number(i, text, unit)` returns what to show for the
+// Returns a threshold in words, or null if it is a sum or has no words. `number(i, text)` returns what to show for the
 // threshold's number i, which is written as `text`.
 export function threshold(text, number) {
   let count = 0;
-  const next = (digits, unit = '') => number(count++, digits, unit),
+  const next = digits => number(count++, digits),
     [, factor, term, extra] = text.match(MULTIPLE),
     x = factor && next(factor),
-    what = term.replace(TERMS, '') ? statistic(term, next) : [t(`term.${term}`)];
-  if (!what) return null;
-  const product = factor ? rich('term.times', { x, what }) : what;
-  return extra ? rich('term.plus', { x: product, days: next(extra, t('unit.days', { n: +extra })) }) : product;
+    what = !TERM.test(term) ? statistic(term, next) : [t(`term.${term}`)];
+  if (!what || extra) return null;
+  return factor ? rich('term.times', { x, what }) : what;
 }
 
-const TERMS = /\b(usual_gap|typical_gap|horizon|base_risk)\b/g;
+const TERM = /^(usual_gap|typical_gap|horizon|base_risk)$/,
+  // This captures the factor, the date of `years`, an attribute, and any other name with its opening parenthesis.
+  SIDE = /^(?:([\d.]+)\s*\*\s*)?(?:years\(\s*customer\.(\w+)\s*\)|customer\.(\w+)|([a-z_]\w*)(\s*\()?)/,
+  SIGN = /\s*(<=|>=|==|!=|<|>|\bin\b)\s*/;
 
-/** @type {(text: string) => boolean} Whether a threshold is a formula of only numbers and terms that have words. */
-export const isArithmetic = text => /^((?<=\d)d|[\d\s.()*/+-])*$/.test(text.replace(TERMS, ''));
-
-/** @type {(text: string) => string} A part of such a formula in words. */
-export const arithmetic = text =>
-  text
-    .replaceAll('*', '×')
-    .replaceAll('/', '÷')
-    .replace(TERMS, term => t(`term.${term}`));
-
-const PORTRAIT_TERM = /years\(\s*customer\.(\w+)\s*\)|customer\.(\w+)|([a-z_]\w*)(\s*\()?/g;
+export const OPPOSITE = { '<': '>=', '<=': '>', '>': '<=', '>=': '<', '==': '!=', '!=': '==' };
 
 /** @type {(text: string) => string} Blanks out what parentheses and brackets enclose, in a rule with masked strings. */
 function outermost(text) {
@@ -79,56 +71,67 @@ function outermost(text) {
   });
 }
 
+/**
+ * Returns the opposite of a comparison, to be worded, or null. A value that can be absent fails both a bound and the
+ * opposite bound, so only those of orders and spend are turned round.
+ * @type {(text: string) => ?string}
+ */
+export function opposite(text) {
+  const { 0: found, 1: sign, index } = outermost(masked(text)).match(SIGN) ?? {};
+  if (!sign) return null;
+  const [left, right] = [text.slice(0, index), text.slice(index + found.length)];
+  if (sign === 'in' || (sign === '==' && /^["']/.test(right))) return `${left} != ${right}`;
+  if (!/^(orders|spend)(_total)?\b/.test(left) || !/^[\d.]+$/.test(right)) return null;
+  return `${left} ${OPPOSITE[sign]} ${right}`;
+}
+
+/** @type {(text: string) => HTMLElement} Stands for a formula that has no sentence, and names what it reads. */
+export function customCondition(text) {
+  const read = [...masked(text).matchAll(/(?<![\w.])([a-z_]+)(?:\((\d+)d)?/g)].filter(([, name]) => describedFeature(name)),
+    x = [...new Set(read.map(([, name, days]) => lowered(t(`feature.${name}`, { n: +days }))))].join(t('comma'));
+  return h('abbr', { title: text }, t('say.custom'), x && t('aside', { x }));
+}
+
 /** @type {(text: string) => string} */
 export const unquoted = text => text.replace(/^(["'])([^]*)\1$/, (_, quote, inner) => inner.replace(/\\(.)/g, '$1'));
 
 /**
  * @typedef {Object} Tools How a caller presents the parts of a rule. Each takes positions in the rule.
  * @property {(at: number, unit?: string) => *} number The first number from this position on.
- * @property {(from: number, to: number) => *} formula Arithmetic without terms.
  * @property {(from: number, to: number) => *} filter The filter of a function of orders.
  * @property {boolean} [isFilter] Whether the condition is in such a filter, where it is worded as a clause.
  */
 
 /**
- * Returns one side of a comparison in words, and whether it reads a portrait. It returns null for an unknown term.
+ * Returns one side of a comparison in words, and whether it reads a portrait. It returns null unless that side is a
+ * known term, or a multiple of one.
  * @type {(rule: string, from: number, to: number, tools: Tools, isRight: boolean) =>
  *   ?{words: Array, isPortrait: boolean}}
  */
 function side(rule, from, to, tools, isRight) {
   const flat = masked(rule).slice(0, to),
-    words = [];
-  let [at, isPortrait] = [from, false];
-  for (const { 0: text, 1: years, 2: attribute, 3: name, 4: call, index } of flat.matchAll(PORTRAIT_TERM)) {
-    // The letters of a string or of a duration are not terms.
-    if (index < at || /[\d"']/.test(flat[index - 1] ?? '')) continue;
-    const open = index + text.length,
-      end = call ? open + outermost(flat.slice(open - 1)).indexOf(')') : open;
-    if (end < open) return null;
-    const comma = flat.slice(0, end).indexOf(',', open),
-      [first, second] =
-        comma < 0 ? [rule.slice(open, end - 1)] : [rule.slice(open, comma), rule.slice(comma + 1, end - 1)],
-      days = () => ({ n: tools.number(name === 'top' ? comma : open, '') }),
-      isFiltered = second && ['orders', 'spend', 'average_order'].includes(name);
-    let term = null;
-    if (years || attribute) term = years ? yearsName(years) : fieldName(attribute);
-    else if (name === 'top' && second) term = rich('term.top', { what: fieldName(first.trim()), ...days() });
-    else if (name === 'clicks' && second)
-      term = rich('term.clicks', { what: actionName(unquoted(second.trim())), ...days() });
-    else if (name === 'since' && call) term = t('term.since', { what: actionName(unquoted(first.trim())) });
-    else if (isFiltered) term = rich(`filtered.${name}`, { ...days(), x: tools.filter(comma + 1, end - 1) });
-    else if (name === 'hour' || name === 'weekday') term = t(`clause.${name}`);
-    else if (names.dimensions?.includes(name)) term = fieldName(name);
-    isPortrait ||= term !== null;
-    if (names.ladders.some(ladder => ladder.name === name)) term ??= ladderName(name);
-    else if (describedFeature(name)) term ??= rich(`feature.${name}`, call ? days() : {});
-    if (term === null) return null;
-    const [start, ...rest] = [term].flat(Infinity).filter(part => part !== ''),
-      isInside = isRight || tools.isFilter || index > from;
-    words.push(tools.formula(at, index), isInside ? lowered(start) : start, rest);
-    at = end;
-  }
-  return { words: [...words, tools.formula(at, to)], isPortrait };
+    [text = '', factor, years, attribute, name, call] = flat.slice(from).match(SIDE) ?? [],
+    open = from + text.length;
+  if (!text || to !== (call ? open + outermost(flat.slice(open - 1)).indexOf(')') : open)) return null;
+  const comma = flat.indexOf(',', open),
+    [first, second] = comma < 0 ? [rule.slice(open, to - 1)] : [rule.slice(open, comma), rule.slice(comma + 1, to - 1)],
+    days = () => ({ n: tools.number(name === 'top' ? comma : open, '') }),
+    isFiltered = second && ['orders', 'spend', 'average_order'].includes(name);
+  let term = null;
+  if (years || attribute) term = years ? yearsName(years) : fieldName(attribute);
+  else if (name === 'top' && second) term = rich('term.top', { what: fieldName(first.trim()), ...days() });
+  else if (name === 'clicks' && second) term = rich('term.clicks', { what: actionName(unquoted(second.trim())), ...days() });
+  else if (name === 'since' && call) term = t('term.since', { what: actionName(unquoted(first.trim())) });
+  else if (isFiltered) term = rich(`filtered.${name}`, { ...days(), x: tools.filter(comma + 1, to - 1) });
+  else if (name === 'hour' || name === 'weekday') term = t(`clause.${name}`);
+  else if (names.dimensions?.includes(name)) term = fieldName(name);
+  const isPortrait = term !== null;
+  if (names.ladders.some(ladder => ladder.name === name)) term ??= ladderName(name);
+  else if (describedFeature(name)) term ??= rich(`feature.${name}`, call ? days() : {});
+  if (term === null) return null;
+  const [start, ...rest] = [term].flat(Infinity).filter(part => part !== ''),
+    what = [isRight || tools.isFilter || factor ? lowered(start) : start, rest];
+  return { words: factor ? rich('term.times', { x: tools.number(from, ''), what }) : what, isPortrait };
 }
 
 /** @type {(text: string) => ?string} Words `anniversary(customer.born, 7d, 3d)`. */
@@ -164,7 +167,7 @@ export const attributeType = name => names.attributes?.find(attribute => attribu
  */
 export function anyOrder(rule, from, to, tools) {
   const flat = masked(rule).slice(from, to),
-    [, call, sign] = outermost(flat).match(/^(orders\s*\( +\))\s*(>|==)\s*0$/) ?? [],
+    [, call, sign] = outermost(flat).match(/^(orders\s*\( +\))\s*(>|==|<=)\s*0$/) ?? [],
     comma = flat.indexOf(',');
   if (!call || comma < 0) return null;
   return rich(sign === '>' ? 'filtered.any' : 'filtered.none', {
@@ -188,11 +191,11 @@ export function shareOfOrders(rule, from, to, tools) {
 }
 
 /**
- * Returns a condition in words if it reads a portrait or uses `in`, and otherwise null.
- * @type {(rule: string, from: number, to: number, tools: Tools) => ?(Array | string)}
+ * Returns a condition in words if it reads a portrait or has a list, or with `isAny` if its two sides have words.
+ * @type {(rule: string, from: number, to: number, tools: Tools, isAny?: boolean) => ?(Array | string)}
  */
-export function portraitCondition(rule, from, to, tools) {
-  const found = outermost(masked(rule).slice(from, to)).match(/\s*(<=|>=|==|!=|<|>|\bin\b)\s*/);
+export function portraitCondition(rule, from, to, tools, isAny = false) {
+  const found = outermost(masked(rule).slice(from, to)).match(SIGN);
   if (!found) return statement(rule.slice(from, to), tools);
   const [sign, leftEnd] = [found[1], from + found.index],
     rightStart = leftEnd + found[0].length,
@@ -200,14 +203,14 @@ export function portraitCondition(rule, from, to, tools) {
     type = attributeType(subject.match(/^customer\.(\w+)$/)?.[1]),
     isWeekday = subject === 'weekday' && /^[[\]1-7,\s]+$/.test(right) && !/[<>]/.test(sign),
     isLiteral = isWeekday || /^(["'[]|true$|false$|\d{4}-\d\d?-\d\d?$)/.test(right),
+    isNumber = /^-?\d[\d.]*[a-z]*$/.test(right),
     left = side(rule, from, leftEnd, tools, false),
-    other = isLiteral ? { words: [] } : side(rule, rightStart, to, tools, true);
-  if (!left || !other || !(left.isPortrait || other.isPortrait || sign === 'in')) return null;
+    other = isLiteral || isNumber ? { words: [] } : side(rule, rightStart, to, tools, true);
+  if (!left || !other || !(left.isPortrait || other.isPortrait || right[0] === '[' || isAny)) return null;
   const what = left.words;
   if (!isLiteral) {
-    const isMoney = /^(spend|average_order)\b/.test(subject) && !outermost(masked(subject)).includes('/'),
-      isNumber = /^\d[\d.]*[a-z]*$/.test(right),
-      x = isNumber ? tools.number(rightStart, isMoney ? names.currency : undefined) : other.words;
+    const unit = /^(spend|average_order)\b/.test(subject) ? names.currency : undefined,
+      x = isNumber ? [right[0] === '-' ? '−' : '', tools.number(rightStart, unit)] : other.words;
     return rich(tools.isFilter ? 'clause' : 'takes', { what, x: rich(`sign.${sign}`, { x }) });
   }
   if (type === 'date' && /^["']?\d{4}-\d\d?-\d\d?["']?$/.test(right))

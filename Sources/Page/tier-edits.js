@@ -41,6 +41,17 @@ export function candidates(definition, ranked, place) {
   return [...rungs.slice(0, position).map(({ when }) => `!(${when})`), rungs[position].when].join(' && ');
 }
 
+/**
+ * Returns the lower rungs that are checked before a rung added above `other`, and so keep their customers. If `other`
+ * is among them, the new rung would only demote customers of better ones.
+ * @type {(definition: Object, ranked: Ranked[], other: string) => string[]}
+ */
+export function outOfReach(definition, ranked, other) {
+  const { rungs } = withRung(definition, ranked, { place: 'above', other, rung: {} }),
+    position = rungs.findIndex(({ name }) => !name);
+  return rungs.slice(0, position).filter(({ rank }) => rank > rungs[position].rank).map(({ name }) => name);
+}
+
 /** @type {(rule: string, ladder: string, rung: string, added: string) => string} Puts `added` beside `rung`. */
 export function widened(rule, ladder, rung, added) {
   const string = String.raw`"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'`,

@@ -18,16 +18,17 @@ import {
   num,
   pct,
   money,
-  fineMoney,
   roundMoney,
   day,
   dated,
+  heading,
+  sections,
 } from './ui.js';
 import { asTable, flows, sum } from './charts.js';
 import { begun } from './changes.js';
 import { pendingMoves } from './delays.js';
 import { mayManage } from './edits.js';
-import { period, periodBar, periodName } from './periods.js';
+import { period, periodName, periodControl, periodDates } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
 import { bounds, originDetails, originOn, originTag, runningNotice } from './reconstruction.js';
 
@@ -40,28 +41,18 @@ const origin = x => (x.flows ? originOn(x.reconstruction, bounds(x.period)) : nu
 // Which way is up is known for the main ladder, and for any other that declares its ranks.
 const isRanked = x => names.ladders.some((l, i) => l.name === x.ladder && (!i || l.ranks_declared));
 
-// Revenue is grouped by the tiers at the start of the period, or by the latest ones if those are unknown.
-const groupingDay = x => (x.at_start ? dated(x.period.from) : day(x.as_of));
-
 // The first sentence: what the best are worth, or those who bring most, and how many came and went.
 function headline(x, days) {
   const earners = x.at_start ?? x.rungs,
     earnerOf = row => earners.find(r => r.rung === row.rung),
     spendOf = row => earnerOf(row)?.spend ?? 0,
     best = x.rungs.reduce((a, b) => ((isRanked(x) ? b.rank < a.rank : spendOf(b) > spendOf(a)) ? b : a)),
-    [people, spend] = [sum(x.rungs, 'customers'), sum(earners, 'spend')],
-    members = earners.filter(r => r.rung !== null);
+    [people, spend] = [sum(x.rungs, 'customers'), sum(earners, 'spend')];
   const tier = rungName(x.ladder, best.rung),
     count = (n, by) => to(n && movers(x, by), num(n));
   return [
     spend > 0 && earnerOf(best)
-      ? t('tiers.title', {
-          tier,
-          a: pct(earnerOf(best).customers / sum(members, 'customers')),
-          b: pct(spendOf(best) / spend),
-          days,
-          day: groupingDay(x),
-        })
+      ? t('tiers.title', { tier, x: pct(spendOf(best) / spend), days })
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
     best.left === null
       ? begun(x.since) + t('full.stop')
@@ -84,68 +75,32 @@ const share = (x, r, part) =>
     h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${Math.max(0, part) * 100}%` } })),
   );
 
-const ranked = x => ordered(x.ladder).flatMap(name => x.rungs.filter(r => r.rung === name));
-
-function revenue(x, days) {
-  const rows = x.at_start ?? ranked(x).filter(r => r.customers),
-    spend = sum(rows, 'spend'),
-    title = t('tiers.revenue');
-  if (spend <= 0) return null;
-  const columns = [
-    { head: ladderName(x.ladder), cell: r => (r.rung === null ? t('revenue.new') : rung(x.ladder, r.rung)) },
-    { head: t('people'), num: true, cell: r => num(r.customers) },
-    { head: t('money'), num: true, cell: r => h('b', {}, money(r.spend)) },
-    { head: t('of.money'), class: 'hide-s', num: true, cell: r => share(x, r, r.spend / spend) },
-    {
-      head: t('average.order'),
-      class: 'hide-s',
-      num: true,
-      cell: r => (r.average_order === null ? '–' : fineMoney(r.average_order)),
-    },
-    { head: t('orders.each'), class: 'hide-s hide-m', num: true, cell: r => num(r.orders_per_customer, 1) },
-  ];
-  return card(
-    { title, note: t('tiers.revenue.note', { day: groupingDay(x), days }), kind: 'tier-revenue' },
-    table(columns, rows, { caption: title, kind: 'plain' }),
-  );
-}
-
+// Each tier's customers of today, and the revenue of the period.
 function rungs(x, days) {
-  const rows = ranked(x),
-    people = sum(rows, 'customers') || 1;
-  const move = (sign, n, by) =>
-    n
-      ? h('a', { class: 'over', href: movers(x, by) }, `${sign}${num(n)}`)
-      : h('span', {}, '0');
+  const now = ordered(x.ladder).flatMap(name => x.rungs.filter(r => r.rung === name)),
+    earners = x.at_start ?? now,
+    [people, spend] = [sum(now, 'customers') || 1, sum(earners, 'spend')],
+    earned = r => earners.find(earner => earner.rung === r.rung)?.spend ?? 0,
+    // Those who were in no tier at the start have a row for their revenue alone.
+    newcomers = earners.filter(r => r.rung === null),
+    ofTier = cell => r => (r.rung === null ? '–' : cell(r));
+  const columns = [
+    {
+      head: ladderName(x.ladder),
+      cell: r => (r.rung === null ? t('revenue.new') : h('a', { class: 'cover', href: behind(r) }, rung(x.ladder, r.rung))),
+    },
+    { head: t('people'), num: true, cell: ofTier(r => num(r.customers)) },
+    { head: t('of.people'), class: 'hide-s', num: true, cell: ofTier(r => share(x, r, r.customers / people)) },
+    spend > 0 && { head: t('money'), num: true, cell: r => h('b', {}, money(earned(r))) },
+    spend > 0 && { head: t('of.money'), class: 'hide-s', num: true, cell: r => share(x, r, earned(r) / spend) },
+  ];
+  const rows = [...now.filter(r => !hasOnlyProspects(r) || earned(r)), ...newcomers],
+    title = t('tiers.people'),
+    start = x.at_start ? dated(x.period.from) : day(x.as_of);
   return card(
-    { title: ladderName(x.ladder), note: t('tiers.note', { day: day(x.as_of), days }), kind: 'rungs' },
-    table(
-      [
-        {
-          head: ladderName(x.ladder),
-          class: 'm-a',
-          cell: r => h('a', { class: 'cover', href: behind(r) }, rung(x.ladder, r.rung)),
-        },
-        { head: t('people'), class: 'm-b', num: true, cell: r => h('b', {}, num(r.customers)) },
-        { head: t('of.people'), class: 'm-c', num: true, cell: r => share(x, r, r.customers / people) },
-        {
-          head: t('mean.recency'),
-          class: 'hide-s hide-m',
-          num: true,
-          cell: r => (r.mean_recency === null ? '–' : t('n.days', { n: Math.round(r.mean_recency) })),
-        },
-        x.flows && {
-          head: t('in.out'),
-          class: 'm-d',
-          num: true,
-          cell: r =>
-            h('span', { class: 'in-out' }, move('+', r.entered, { to: r.rung }), move('−', r.left, { from: r.rung })),
-        },
-      ].filter(Boolean),
-      rows.filter(r => !hasOnlyProspects(r) || r.left),
-      { caption: ladderName(x.ladder) },
-    ),
-    pendingMoves(rows) ? h('p', { class: 'kept' }, pendingMoves(rows)) : null,
+    { title, note: t('tiers.note', { day: day(x.as_of), days, start }), kind: 'rungs' },
+    table(columns.filter(Boolean), rows, { caption: title, kind: 'plain' }),
+    pendingMoves(now) ? h('p', { class: 'kept' }, pendingMoves(now)) : null,
   );
 }
 
@@ -161,7 +116,7 @@ function moves(x, days) {
       title: [title, ' ', originTag(origin(x))],
       kind: 'movement',
       note: t(isRanked(x) ? 'flows.note' : 'flows.plain', { days }),
-      more: h('a', { class: 'button', href: link }, t('now.all', { n: all })),
+      more: h('a', { class: 'text', href: link }, t('now.all', { n: all })),
     },
     flows(x.ladder, x.flows, isRanked(x), t('flows.label', { n: all, days })),
     asTable(
@@ -272,8 +227,8 @@ function funnel({ funnel: every, as_of: now }) {
   );
 }
 
-const editLink = x =>
-  h('div', { class: 'buttons' }, h('a', { class: 'button', href: href('rules', { edit: x.ladder }) }, t('tiers.edit')));
+const rulesLink = x =>
+  h('a', { href: href('rules', { edit: mayManage() ? x.ladder : null }) }, t(mayManage() ? 'tiers.edit' : 'tiers.rules'));
 
 export default {
   every: 60000,
@@ -282,9 +237,9 @@ export default {
       ? ask('tiers', { period: period(q), ladder: q.ladder ?? names.ladders[0].name, where: scope(q) })
       : {},
   figures: x => !x.rungs || x.funnel.some(step => step.customers),
+  period: (x, { q }) => x.period && periodControl('tiers', q, x.period),
   render(x, { q }) {
-    if (!x.rungs)
-      return h('header', {}, h('h1', {}, t('tiers.without')), h('p', { class: 'lead' }, t('rules.none.note')));
+    if (!x.rungs) return heading(t('tiers.without'), t('rules.none.note'));
     const days = periodName(x.period),
       [first, second] = headline(x, days),
       ladders = names.ladders.map((l, i) => [
@@ -295,18 +250,14 @@ export default {
     return h(
       'div',
       { class: 'stack' },
-      h('header', {}, h('h1', {}, first), second && h('p', { class: 'lead' }, second), mayManage() && editLink(x)),
-      periodBar('tiers', q, x, ladders.length > 1 ? choices(t('ladders'), ladders) : null),
+      heading(first, second, rulesLink(x)),
+      h('div', { class: 'subhead' }, periodDates(x), ladders.length > 1 && choices(t('ladders'), ladders)),
       runningNotice(x.reconstruction),
-      revenue(x, days),
       rungs(x, days),
-      h(
-        'div',
-        { class: 'columns half' },
-        moves(x, days),
-        x.matrix.cells.some(c => c.customers) ? matrix(x.matrix, names.ladders[0].name, x.as_of) : null,
-      ),
-      funnel(x),
+      moves(x, days),
+      sections({
+        matrix: [x.matrix.cells.some(c => c.customers) && matrix(x.matrix, names.ladders[0].name, x.as_of), funnel(x)],
+      }),
       about(
         nonBuyersNote(x),
         t('revenue.no.guests'),

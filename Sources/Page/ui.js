@@ -37,7 +37,11 @@ function words(key, values) {
   return zh() ? text.replace(/([\d%}]) (?=[\u3400-\u9fff])|([\u3400-\u9fff]) (?=[\d{])/g, '$1$2\u00a0') : text;
 }
 const shown = value => (typeof value === 'number' ? num(value) : (value ?? ''));
-export const t = (key, values) => words(key, values).replace(/\{(\w+)\}/g, (_, name) => shown(values?.[name]));
+export const t = (key, values) =>
+  words(key, values)
+    .replace(/\{(\w+)\}/g, (_, name) => shown(values?.[name]))
+    // Chinese has a space before a number, but not before a word that takes its place.
+    .replace(/(?<=[\u3400-\u9fff])\u00a0(?=[\u3400-\u9fff])/g, '');
 // The same for a key that the server has named. It is null if the catalog lacks the key, or `values` lacks a value.
 export function translation(key, values = {}) {
   const names = key in catalog && [...words(key, values).matchAll(/\{(\w+)\}/g)];
@@ -57,6 +61,11 @@ export const warningName = name => known('warning', name);
 const severity = name => ['low', 'medium', 'high'].indexOf(names.warnings.find(w => w.name === name)?.severity);
 /** @type {(warnings: string[]) => (string | undefined)} The most severe. Of equals, it is the first. */
 export const strongest = warnings => warnings.toSorted((a, b) => severity(b) - severity(a))[0];
+/** @type {(warnings: string[]) => (HTMLElement | false)} */
+export function warningTag(warnings) {
+  const name = strongest(warnings);
+  return Boolean(name) && h('span', { class: `tag warned level-${severity(name)}` }, warningName(name));
+}
 // The name of an attribute or of a dimension.
 export const fieldName = name => name && known('field', name);
 // The names that a shop has chosen are shown as they are. Those of the demo are translated.
@@ -133,7 +142,7 @@ function cash(x, options) {
       x,
     );
   } catch {
-    return `${numbers(options).format(x)} ${names.currency}`;
+    return `${numbers(options).format(x)} ${options.currency ?? names.currency}`;
   }
 }
 export const money = x => (x === null ? '–' : cash(+x, { minimumFractionDigits: 0, maximumFractionDigits: 0 }));
@@ -142,20 +151,29 @@ export const exactMoney = x =>
     minimumFractionDigits: Number.isInteger(+x) ? 0 : names.currency_digits,
     maximumFractionDigits: names.currency_digits,
   });
+// Rewrites an import's total, such as `EUR 1234.50 + USD 30.00`, without rounding it. Only the shop's dollar is "$".
+export const totalMoney = total =>
+  total.replace(/([A-Z]{3}) (-?\d+(?:\.(\d+))?)/g, (_, currency, x, fraction = '') =>
+    cash(x, {
+      currency,
+      currencyDisplay: currency === names.currency ? 'narrowSymbol' : 'symbol',
+      minimumFractionDigits: fraction.length,
+    }),
+  );
 // An amount per customer. A very small one has up to two more decimal places than the currency.
 export const fineMoney = x =>
   cash(+x, {
     minimumFractionDigits: names.currency_digits,
     maximumFractionDigits: names.currency_digits + (Math.abs(x) * 10 ** names.currency_digits < 10 ? 2 : 0),
   });
-// Four digits are enough for two amounts to agree with the change in percent between them.
+// Only an amount that would not fit is shortened. Four digits let two amounts agree with the change between them.
 export const shortMoney = x =>
-  Math.abs(x) < 1e5
+  Math.abs(x) < 1e7
     ? money(x)
     : cash(x, { notation: 'compact', minimumSignificantDigits: 4, maximumSignificantDigits: 4 });
 // For the round amounts of an axis or a band.
-export const roundMoney = x =>
-  Math.abs(x) < 1e4 ? money(x) : cash(x, { notation: 'compact', maximumSignificantDigits: 3 });
+export const roundMoney = (x, shortFrom = 1e4) =>
+  Math.abs(x) < shortFrom ? money(x) : cash(x, { notation: 'compact', maximumSignificantDigits: 3 });
 
 // Times, always in the zone of the configuration.
 function times(options, language = locale) {
@@ -240,7 +258,7 @@ export function happening(x) {
     return [h('span', { class: 'tag persona' }, tagName(x.tag)), t(x.entered ? 'ahead.tagged' : 'ahead.untagged')];
   if (x.warning)
     return [
-      h('span', { class: `tag ${x.resolved ? '' : 'warned'}` }, warningName(x.warning)),
+      x.resolved ? h('span', { class: 'tag' }, warningName(x.warning)) : warningTag([x.warning]),
       t(x.resolved ? 'ahead.resolved' : 'ahead.raised'),
     ];
   return [
@@ -255,8 +273,9 @@ export const person = (id, cover, name) =>
 // The customer's name, if the server sent one. A ladder that is called display_name replaces it with a rung.
 export const nameOf = row => (names.ladders.some(l => l.name === 'display_name') ? null : row.display_name) ?? null;
 // The link that covers a customer's row. The id follows a name, because names are not unique.
-export const named = row => [
+export const named = (row, tag) => [
   person(row.customer_id, true, nameOf(row)),
+  tag,
   nameOf(row) && h('small', {}, h('bdi', {}, row.customer_id)),
 ];
 
@@ -275,6 +294,7 @@ const ICONS = {
   chance: 'M2 11.500 6 7.500l2.500 2.500 5-5.500M10 4.500h3.500V8',
   'follow-up': 'M3.5 14V2.2M3.5 3h8.6l-2 3 2 3H3.5',
   customers: 'M8 8a2.8 2.8 0 1 0 0-5.6A2.8 2.8 0 0 0 8 8zM2.6 14c.5-2.6 2.6-4 5.4-4s4.9 1.4 5.4 4',
+  filter: 'M2 3h12L9.500 8.500v4l-3 1.500V8.500z',
   search: 'M7 12A5 5 0 1 0 7 2a5 5 0 0 0 0 10zM10.7 10.7 14 14',
   down: 'M4 6l4 4 4-4',
   close: 'M4 4l8 8M12 4l-8 8',
@@ -310,6 +330,40 @@ export const card = ({ title, note, kind, more }, ...body) =>
     h('header', { class: 'card-head' }, h('div', {}, h('h2', {}, title), note && h('p', {}, note)), more),
     h('div', { class: 'card-body' }, body),
   );
+
+/** @type {(button: Object, label: *, ...items: *) => HTMLElement} A button that opens a panel. keys.js closes it. */
+export const popup = (button, label, ...items) =>
+  h('details', { class: 'menu' }, h('summary', { class: 'button', ...button }, label), h('div', { class: 'sheet' }, items));
+
+/** @type {(owner: string, ...items: *) => ?HTMLElement} Folds the buttons and links that are not the main action. */
+export function menu(owner, ...items) {
+  const present = items.flat(Infinity).filter(Boolean),
+    label = [icon('more'), h('span', { class: 'sr' }, t('nav.more'), t('aside', { x: owner }))];
+  return present.length ? popup({ class: 'quiet square' }, label, present) : null;
+}
+
+/**
+ * A view's header. The first action that is present becomes the main one, and the others go into a menu.
+ * @type {(title: *, lead: *, ...actions: *) => HTMLElement} `title` is the heading's words, or a <div> that holds it.
+ */
+export function heading(title, lead, ...actions) {
+  const [first, ...others] = actions.flat(Infinity).filter(Boolean);
+  if (first) first.className = 'primary';
+  return h(
+    'header',
+    { class: 'who' },
+    h('div', {}, title?.tagName === 'DIV' ? title : h('h1', {}, title), lead ? h('p', { class: 'lead' }, lead) : null),
+    first && h('div', { class: 'tools' }, first, menu(t('actions'), others)),
+  );
+}
+
+/** @type {(groups: Object<string, Array>) => (HTMLElement | false)} Folds each group that has cards under its name. */
+export function sections(groups) {
+  const fold = ([name, cards]) =>
+      h('details', {}, h('summary', {}, t(`section.${name}`), icon('right', 14)), h('div', { class: 'card-grid' }, cards)),
+    filled = Object.entries(groups).filter(([, cards]) => cards.flat().some(Boolean));
+  return filled.length > 0 && h('div', { class: 'card sections' }, filled.map(fold));
+}
 
 // A view's one disclosure, for its statistics and caveats. A part is a sentence, an element or a list of parts. Absent
 // parts and repeated sentences are dropped.

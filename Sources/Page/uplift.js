@@ -1,4 +1,4 @@
-// The figures of one campaign: its groups, each arm's uplift with its interval, and the breakdown by tier.
+// The figures of one campaign: its groups, each arm's uplift with its range, and the breakdown by tier.
 import { names } from './api.js';
 import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName, playbookName } from './ui.js';
 import { scrolling } from './charts.js';
@@ -53,85 +53,75 @@ export const fold = (title, owner, ...content) =>
     content,
   );
 
-/** @type {(arms: Arm[], measure: string) => number} Half the width of the scale that these arms share. */
-const extent = (arms, measure) =>
-  Math.max(0, ...arms.flatMap(arm => Object.values(arm[measure] ?? {})).map(Math.abs)) || 1;
-
-/** @type {(interval: ?Interval, measure: string, most: number) => Array} The value, its bar and its range. */
-function intervalFigure(interval, measure, most) {
-  if (!interval) return ['–'];
-  const { value, low, high } = interval,
-    format = MEASURES[measure],
-    position = x => `${50 + (48 * x) / most}%`;
-  if (low === null) return [h('b', {}, format(value)), h('small', {}, t('uplift.unbounded'))];
-  return [
-    h('b', {}, format(value)),
-    h(
-      'span',
-      { class: `interval ${+low > 0 ? 'above' : +high < 0 ? 'below' : ''}`, 'aria-hidden': 'true' },
-      h('i', { style: { left: position(low), right: position(-high) } }),
-      h('u', {}),
-      h('em', { style: { left: position(value) } }),
-    ),
-    h('small', {}, t('uplift.range', { a: format(low), b: format(high) })),
-  ];
+/** @type {(arm: Arm, measure: string) => *} The value, and the range that chance allows. */
+function estimate(arm, measure) {
+  if (!arm[measure]) return '–';
+  const { value, low, high } = arm[measure],
+    format = MEASURES[measure];
+  return [format(value), h('small', {}, low === null ? t('uplift.unbounded') : t('uplift.range', { a: format(low), b: format(high) }))];
 }
 
-/** @type {(campaign: Campaign) => HTMLElement} */
-export function groupsTable({ name, comparison, baseline, arms }) {
-  const isBefore = group => comparison === 'before_after' && group === baseline,
-    count = key => ({
-      head: t(`group.${key}`),
-      num: true,
-      cell: group => orDash(isBefore(group) && key !== 'measured' ? null : (group[key] ?? null), num),
-    });
+/** @type {(x: number) => Array} */
+const shareBar = x => [h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${x * 100}%` } })), pct(x, 1)];
+
+/** @type {(arm: Arm, campaign: Campaign) => *} A profit that may be chance is not shown as a number. */
+function result(arm, campaign) {
+  const verdict = verdictOf(arm);
+  if (verdict !== 'pays' && verdict !== 'costs') return verdict && verdict !== verdictOf(campaign) ? t(`verdict.${verdict}`) : '–';
+  return h('b', { class: verdict === 'pays' ? 'better' : 'worse' }, signed(money)(arm.total_profit));
+}
+
+/** @type {(campaign: Campaign, group: Object) => boolean} Whether it stands for the recipients' time before the campaign. */
+const isBefore = ({ comparison, baseline }, group) => comparison === 'before_after' && group === baseline;
+
+/** @type {(campaign: Campaign, group: Object) => HTMLElement} */
+const groupName = (campaign, group) => h('bdi', {}, isBefore(campaign, group) ? t('group.before') : armName(group.name));
+
+/** @type {(campaign: Campaign) => HTMLElement} It has at most four columns, so that it fits a phone. */
+export function groupsTable(campaign) {
+  const { name, comparison, baseline, arms, measured } = campaign,
+    column = (key, cell) => ({ head: t(`group.${key}`), num: true, cell }),
+    count = key => column(key, group => orDash(isBefore(campaign, group) ? null : (group[key] ?? null), num));
   const columns = [
-    { head: t('group.name'), cell: group => h('bdi', {}, isBefore(group) ? t('group.before') : armName(group.name)) },
+    { head: t('group.name'), cell: group => groupName(campaign, group) },
     count('entered'),
-    count('delivered'),
-    count('measured'),
-    { head: t('group.conversion'), num: true, cell: group => orDash(group.conversion, x => pct(x, 1)) },
-    { head: t('group.revenue'), num: true, cell: group => orDash(group.revenue_per_customer, fineMoney) },
-    ...['opened', 'clicked', 'unsubscribed'].filter(key => arms.some(arm => arm[key])).map(count),
+    measured ? column('conversion', group => orDash(group.conversion, shareBar)) : count('delivered'),
+    measured && comparison === 'holdout' && column('profit', group => (group === baseline ? '' : result(group, campaign))),
   ];
-  // A phone has no room for the heads, so each cell then names itself.
-  const named = ({ head, cell, ...column }, index) => ({
-    ...column,
-    head,
-    cell: group => [index > 0 && h('small', { class: 'only-s', 'aria-hidden': 'true' }, head), cell(group)],
-  });
   const caption = t('group.caption', { name: playbookName(name) });
-  return scrolling(caption, table(columns.map(named), [baseline, ...arms].filter(Boolean), { caption, kind: 'plain groups' }));
+  return table(columns.filter(Boolean), [baseline, ...arms].filter(Boolean), { caption, kind: 'plain brief' });
 }
 
-/** @type {(label: string, ...value: *) => HTMLElement} */
-export const figure = (label, ...value) => h('div', {}, h('dt', {}, label), h('dd', {}, value));
-
-/** @type {(campaign: Campaign, arm: Arm) => HTMLElement} A comparison without a holdout shows no profit or interval. */
-export function armFigures({ comparison, arms }, arm) {
-  const isEffect = comparison === 'holdout',
+/** @type {(campaign: Campaign) => HTMLElement} A column for each group. Without a holdout, it has no profit or range. */
+export function figuresTable(campaign) {
+  const { name, comparison, baseline, arms } = campaign,
+    groups = [baseline, ...arms].filter(Boolean),
+    ofArms = (key, cell) => [t(key), group => (group === baseline ? '' : cell(group))],
+    counts = ['delivered', 'opened', 'clicked', 'unsubscribed'].filter(key => arms.some(arm => arm[key])),
     // Small costs would turn a profit that may be chance into a huge ROI.
-    roi = arm.roi === null || !['pays', 'costs'].includes(arm.verdict) ? '–' : signed(x => `${num(x * 100)}%`)(arm.roi);
-  const figures = isEffect
-    ? [
-        Object.keys(MEASURES).map(key => figure(t(`uplift.${key}`), intervalFigure(arm[key], key, extent(arms, key)))),
-        figure(t('uplift.total'), h('b', {}, orDash(arm.total_profit, signed(money)))),
-        figure(t('uplift.roi'), h('b', {}, roi), h('small', {}, t('uplift.cost', { x: money(arm.cost) }))),
-      ]
-    : ['conversion_uplift', 'revenue_uplift'].map(key =>
-        figure(t(`difference.${key}`), h('b', {}, orDash(arm[key]?.value ?? null, MEASURES[key]))),
-      );
-  return h(
-    'div',
-    { class: 'arm' },
-    h(
-      'h3',
-      {},
-      h('bdi', {}, t(isEffect ? 'uplift.title' : 'difference.title', { arm: armName(arm.name) })),
-      arms.length > 1 && verdictTag(verdictOf(arm)),
-    ),
-    h('dl', { class: 'results' }, figures),
-  );
+    hasROI = arm => arm.roi !== null && ['pays', 'costs'].includes(arm.verdict);
+  const effects =
+    comparison === 'holdout'
+      ? [
+          ...Object.keys(MEASURES).map(key => ofArms(`uplift.${key}`, arm => estimate(arm, key))),
+          ofArms('uplift.cost', arm => money(arm.cost)),
+          arms.some(hasROI) && ofArms('uplift.roi', arm => (hasROI(arm) ? signed(x => `${num(x * 100)}%`)(arm.roi) : '–')),
+        ]
+      : ['conversion_uplift', 'revenue_uplift'].map(key =>
+          ofArms(`difference.${key}`, arm => orDash(arm[key]?.value ?? null, MEASURES[key])),
+        );
+  const rows = [
+    ...counts.map(key => ofArms(`group.${key}`, arm => orDash(arm[key] ?? null, num))),
+    [t('group.measured'), group => (isBefore(campaign, group) ? num(group.measured) : t('of', { a: group.measured, b: group.entered }))],
+    [t('group.revenue'), group => orDash(group.revenue_per_customer, fineMoney)],
+    ...(campaign.measured ? effects : []),
+  ];
+  const columns = [
+    { head: t('segment.figure'), cell: ([label]) => label },
+    ...groups.map(group => ({ head: groupName(campaign, group), num: true, class: 'ranged', cell: ([, cell]) => cell(group) })),
+  ];
+  const caption = t('campaign.details') + t('aside', { x: playbookName(name) });
+  return scrolling(caption, table(columns, rows.filter(Boolean), { caption, kind: 'plain detailed' }));
 }
 
 /** @type {(campaign: Campaign, owner: string) => ?HTMLElement} */
@@ -150,10 +140,7 @@ export function tierBreakdown({ by_rung: rungs }, owner) {
     { head: t('group.measured'), num: true, cell: row => num(row.measured) },
     { head: t('group.conversion'), num: true, cell: share },
     { head: t('breakdown.holdout'), num: true, cell: row => share(row.baseline) },
-    ...['revenue_uplift', 'profit'].map(key => {
-      const most = extent(rows, key);
-      return { head: t(`uplift.${key}`), class: 'ranged', cell: row => intervalFigure(row[key], key, most) };
-    }),
+    ...['revenue_uplift', 'profit'].map(key => ({ head: t(`uplift.${key}`), num: true, class: 'ranged', cell: row => estimate(row, key) })),
   ];
   const caption = t('breakdown.title');
   return fold(

@@ -1,5 +1,5 @@
 // What an upload's files contain and what they would change, shown before the manager confirms.
-import { h, t, icon, card, table, day, dated, exactMoney, num, DAY } from './ui.js';
+import { h, t, icon, card, table, clock, day, dated, exactMoney, num, DAY } from './ui.js';
 import { cellCards, reportCard, totalCard } from './source.js';
 
 /** @typedef {{orders: number, amount: string}} Part Some of the orders, and their sum after refunds. */
@@ -7,35 +7,31 @@ import { cellCards, reportCard, totalCard } from './source.js';
 // A file is late a week after the end of its last day.
 const LATE_MS = 8 * DAY;
 
-/** @type {(name: string, value: string, note?: string) => HTMLElement} */
-const fact = (name, value, note) =>
-  h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note)));
-
 /** @type {(changed: Part & {examples: Object[]}) => ?HTMLElement} */
 function changedOrders({ orders, examples }) {
   const columns = [
     { head: t('role.order'), cell: order => h('bdi', {}, order.order_id) },
     { head: t('change'), cell: order => t(`contents.change.${order.kind}`) },
-    { head: t('contents.before'), num: true, cell: order => exactMoney(order.before) },
-    { head: t('contents.after'), num: true, cell: order => exactMoney(order.after) },
+    ...['before', 'after'].map(key => ({
+      head: t(`contents.${key}`),
+      num: true,
+      cell: order => (order.kind === 'date' ? `${day(order[`${key}_time`])} ${clock(order[`${key}_time`])}` : exactMoney(order[key])),
+    })),
   ];
   const caption = t('contents.examples', { a: examples.length, n: orders });
-  return examples.length ? [h('h3', {}, caption), table(columns, examples, { caption, kind: 'plain' })] : null;
+  return examples.length ? [orders > examples.length && h('h3', {}, caption), table(columns, examples, { caption, kind: 'plain' })] : null;
 }
 
 /** @type {(comparison: {new: Part, changed: Part, known: Part, is_announced: boolean}) => HTMLElement} */
 function comparisonCard(comparison) {
-  const part = name => {
-    const { orders, amount } = comparison[name];
-    return fact(t(`contents.${name}`), num(orders), orders ? exactMoney(amount) : null);
-  };
+  const part = name => h('div', { class: 'fact' }, h('dt', {}, t(`contents.${name}`)), h('dd', {}, num(comparison[name].orders)));
   const hasNews = comparison.new.orders + comparison.changed.orders > 0,
     effect = !hasNews ? 'contents.nothing' : comparison.is_announced ? 'contents.announced' : 'contents.silent';
   return card(
-    { title: t('contents.comparison'), note: t('contents.comparison.note'), kind: 'comparison' },
+    { title: t('contents.comparison'), kind: 'comparison' },
     h('dl', {}, ['new', 'changed', 'known'].map(part)),
     changedOrders(comparison.changed),
-    h('p', { class: 'strip' }, icon('info'), t(effect)),
+    h('p', { class: effect === 'contents.announced' ? 'strip warned' : 'strip' }, icon('info'), t(effect)),
   );
 }
 
@@ -47,16 +43,16 @@ export function preview(result, choose) {
     isLate = continuesFiles && Date.now() - Date.parse(last) > LATE_MS,
     caution = words => h('p', { class: 'strip warned' }, icon('alert'), words);
   const facts = [
-    fact(t('contents.orders'), num(orders)),
-    fact(t('people'), num(customers)),
-    last && fact(t('contents.last'), dated(last), t('contents.first', { day: dated(first) })),
-    fact(t('contents.left'), num(leftOut), leftOut ? t('contents.left.note', { n: rows }) : null),
+    t('n.orders', { n: orders }),
+    t('n.customers', { n: customers }),
+    last && t('range', { a: dated(first, true), b: dated(last, true) }),
+    leftOut > 0 && t('contents.left', { n: leftOut, all: rows }),
   ];
   return [
     reading.doubts_amount && caution(t('contents.doubt')),
     comparison.has_gap && caution(t('contents.gap', { a: day(comparison.known_until), b: dated(first) })),
     isLate && caution(t('contents.late')),
-    h('section', { class: 'card facts', 'aria-label': t('report.title') }, h('dl', {}, facts)),
+    h('p', {}, facts.filter(Boolean).join(' · ')),
     // A file of refunds alone has no total to compare.
     (orders > 0 || reading.warnings.length > 0) && totalCard(reading, choose),
     comparisonCard(comparison),

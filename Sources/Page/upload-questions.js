@@ -89,7 +89,7 @@ export function questionsForm({ message, questions }, submit, cancelButton) {
     'form',
     { class: 'stack', onsubmit },
     questions.map(questionField),
-    h('div', { class: 'buttons' }, h('button', { class: 'primary' }, t('question.continue')), cancelButton),
+    h('div', { class: 'buttons' }, cancelButton, h('button', { class: 'primary' }, t('question.continue'))),
     h('details', { class: 'about', open }, h('summary', {}, icon('right', 12), t('question.why')), reason),
   );
 }

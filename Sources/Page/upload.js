@@ -190,7 +190,7 @@ function openParts(upload) {
     const confirm = () => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST'),
       confirmButton = button('primary', t('upload.confirm'), confirm),
       problem = upload.problem && problemBox(t('upload.problem.unfinished'), upload.problem.detail);
-    return [problem, preview(result, answer), given, buttons(confirmButton, cancelButton), readingDetails(result)];
+    return [problem, preview(result, answer), given, buttons(cancelButton, confirmButton), readingDetails(result)];
   }
   if (state === 'asking' && result.questions.length) return [questionsForm(result, answer, cancelButton), given];
   if (state === 'asking')

@@ -2,7 +2,7 @@
 import { h, t, icon, num, pct, exactMoney, rungName, ladderName, describedFeature, DAY } from './ui.js';
 import { inWords } from './meaning.js';
 import { standing } from './sentences.js';
-import { COMPARISON, attributeType, ruleDate, threshold } from './terms.js';
+import { COMPARISON, OPPOSITE, attributeType, ruleDate, threshold } from './terms.js';
 
 // The rule as a tree of its comparisons, which stand in it as they are written. null: it cannot be read so.
 function tree(rule, conditions, isFitted) {
@@ -80,8 +80,6 @@ export function reasons(rule, conditions, isFitted = false) {
   return whole ? telling(shortest(whole)) : conditions;
 }
 
-const OPPOSITE = { '<': '>=', '<=': '>', '>': '<=', '>=': '<', '==': '!=', '!=': '==' };
-
 // Value and threshold never look the same when they are not.
 function amount(x, other, unit, feature) {
   if (x === null) return t('nothing');
@@ -91,7 +89,8 @@ function amount(x, other, unit, feature) {
   const shownAs = describedFeature(feature)?.unit;
   if (shownAs === 'date') return ruleDate(x);
   if (shownAs === 'ratio') return pct(a, a !== b && pct(a) === pct(b) ? 4 : 0);
-  let digits = 0;
+  // Elapsed time has a decimal place, so that it does not seem to contradict the count of calendar days.
+  let digits = feature === 'since_order' ? 1 : 0;
   while (
     digits < 6 &&
     (a === b
@@ -131,7 +130,7 @@ function portraitLine(c, kind) {
 function thresholdOrigin(text) {
   const [base] = text.match(/\b(base_risk|usual_gap|typical_gap)\b/) ?? [];
   // The line shows the threshold's value, so it does not spell out a sum.
-  return (text.includes('+') ? null : threshold(text, (_, number) => number)) ?? (base && t('term.from', { what: t(`term.${base}`) }));
+  return threshold(text, (_, number) => number) ?? (base && t('term.from', { what: t(`term.${base}`) }));
 }
 
 function line(c, mustStop) {
@@ -147,11 +146,7 @@ function line(c, mustStop) {
   const origin = right && ((!c.not && standing(c.condition)) || thresholdOrigin(right)),
     sign = c.not ? OPPOSITE[op] : op,
     isDate = feature === 'today' && !isLadder,
-    value = +c.value,
-    limit = +c.threshold,
-    isMeasured = c.unit !== 'text' && !isDate && limit > 0 && c.value !== null;
-  const words = isKnown || isLadder,
-    most = Math.max(value, limit) * 1.15;
+    words = isKnown || isLadder;
   return h(
     'li',
     kind,
@@ -178,14 +173,6 @@ function line(c, mustStop) {
           : t('compared', { x: name(c.threshold) }),
       origin ? t('aside', { x: [origin].flat(Infinity).join('') }) : '',
     ),
-    isMeasured
-      ? h(
-          'span',
-          { class: 'gauge', 'aria-hidden': 'true' },
-          h('i', { style: { width: `${Math.max(0, Math.min(100, (value / most) * 100))}%` } }),
-          h('u', { style: { left: `${(limit / most) * 100}%` } }),
-        )
-      : null,
   );
 }
 const side = c =>

@@ -45,10 +45,42 @@ import Testing
         let shop = try chain { customer, usual in (usual == "a" && customer < below ? "new" : usual, 100) }
         let (clauses, sentence) = try headlines(shop)
         #expect(clauses == ["switched new a", "overall"])
-        #expect(sentence == "<li>Customers switched from a to new (category), with no clear change overall.</li>")
+        #expect(sentence == "<li>Customers switched their category from a to new, with no clear change overall.</li>")
         let change = try shop.json("/v1/overview", ["period": "2026-01"]).object("change")
         let listed = (change.objects("causes") + change.objects("counterparts")).compactMap { $0.string("value") }
         #expect(listed.sorted() == ["a", "new"])
+    }
+
+    /// Everybody orders daily. December is a day longer than November, so store `a` takes 1.3 % more although it has
+    /// lost customers who brought 2 % of its revenue.
+    @Test func aMoveIsJudgedPerDay() throws {
+        let shop = try PortraitShop(fit: TestShop.fit)
+        // 1 December is 86 days ago.
+        for daysAgo in (55...Int64(117)).reversed() {
+            for customer in 0..<80 {
+                let store = daysAgo <= 86 && customer < 20 ? "new" : "a"
+                let time = TestShop.now - daysAgo * TestShop.day
+                shop.send(
+                    .purchase, customer, at: time, amount: customer < 20 ? 100 : 1_600, [.dimension("category", store)])
+            }
+        }
+        let report = try shop.open().text("/v1/report", ["month": "2025-12"])
+        #expect(report.contains("<li>Customers switched their category from a to new, with no clear change overall."))
+    }
+
+    /// From November to the longer December, `b` gains 30 % and `a` loses 32 % a day. By the sums, `b` changes more.
+    @Test func theLargestChangePerDayLeads() throws {
+        let shop = try PortraitShop(fit: TestShop.fit)
+        for daysAgo in (55...Int64(117)).reversed() {
+            for customer in 0..<80 {
+                let (store, amount): (String, Int64) = customer < 40 ? ("a", 68) : ("b", 130)
+                let time = TestShop.now - daysAgo * TestShop.day
+                shop.send(
+                    .purchase, customer, at: time, amount: daysAgo > 86 ? 100 : amount, [.dimension("category", store)])
+            }
+        }
+        let report = try shop.open().text("/v1/report", ["month": "2025-12"])
+        #expect(report.contains("<li>Sales fell in the category “a” (−"))
     }
 
     @Test func aMoveDoesNotExplainGrowthEverywhere() throws {
@@ -67,7 +99,8 @@ import Testing
         let shop = try chain { _, usual in (usual, ["a": 50, "b": 160][usual] ?? 90) }
         let (clauses, sentence) = try headlines(shop)
         #expect(clauses == ["only.rose b", "and.fell a", "overall"])
-        #expect(sentence.contains("Sales rose in b (category, +60.0%) and fell in a (category, −50.0%), with no clear"))
+        #expect(
+            sentence.contains("Sales rose in the category “b” (+60.0%) and fell in the category “a” (−50.0%), with"))
     }
 
     @Test(arguments: [
@@ -149,6 +182,9 @@ import Testing
         options.guestSales = { [TestShop.now - 40 * TestShop.day: (3, 70_000), TestShop.now: (1, 500)] }
         let report = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")
         #expect(report.contains("<li>Revenue without guests fell 50.0%.") && report.contains("out at least 700.00 USD"))
+        let filtered = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report", ["where": "customer.vip"])
+        #expect(
+            filtered.contains("<li>Revenue without guests fell 50.0%.") && filtered.contains("no filter can select"))
     }
 
     @Test func overlappingFilesCountGuestsOnce() throws {

@@ -289,7 +289,7 @@ import Testing
             campaign("too new", on: "2026-02-01", buyers: ["action": 1]),
         ])
         #expect(html.contains("Profitable campaigns: “&lt;img&gt;”. Inconclusive: “arms”."))
-        #expect(html.contains("too small to prove") && !html.contains("customers needed"))
+        #expect(html.contains("would take a stronger offer") && !html.contains("customers needed"))
         // The 200 extra buyers spend 100 each, which earns 10,000 at a 50% margin. Contacting the group costs 1,000.
         let paying = try #require(rows(html).first { $0.hasPrefix("Contacted|1,000|1,000|30.0%|30.00|+9,000.00") })
         #expect(paying.hasSuffix("|900.0%") && rows(html).contains { $0.hasPrefix("&lt;a&gt;|") })

@@ -51,7 +51,7 @@ import Testing
         #expect(cause.string("value") == "<r2>" && cause["leading"] as? Bool == true)
         #expect((70...100).contains(try customers(of: cause, shop)))
         let opening = try shop.text("/v1/report").split(separator: "\n").first { $0.hasPrefix("<li>") }
-        #expect(opening?.contains("&lt;r2&gt; (region, −") == true)
+        #expect(opening?.contains("the region “&lt;r2&gt;” (−") == true)
         let others = try change(shop, ["period": "2026-01", "where": "customer.region != \"<r2>\""])
         #expect(others.objects("causes").isEmpty)
     }
@@ -64,7 +64,7 @@ import Testing
         var options = shop.cockpit.options
         options.publicURL = "https://rfm.example/shop"
         let linked = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")
-        let link = try #require(linked.firstMatch(of: /<a href="([^"]*)">&lt;r2&gt;/)).1
+        let link = try #require(linked.firstMatch(of: /<a href="([^"]*)">Region “&lt;r2&gt;”/)).1
         let query = "ordered=2025-12-01..2025-12-31&amp;rule=customer.region%20"
         #expect(link.hasPrefix("https://rfm.example/shop/#/customers?" + query) && link.contains("%22%3Cr2%3E%22"))
     }

@@ -92,7 +92,8 @@ struct RetailOverviewTests {
         #expect(
             split[0]["change"] as? Double == (try shop.rows("/v1/revenue", "months").last?["new_revenue"] as? Double))
         let report = try shop.text("/v1/report?month=2011-12")
-        #expect(report.contains("Earlier period only") && !report.contains("Won back") && !report.contains("Lapsed"))
-        #expect(report.contains("from guest orders. With them, revenue was"))
+        #expect(report.contains("Did not buy this period"))
+        #expect(!report.contains("Won back") && !report.contains("Lapsed"))
+        #expect(report.contains("from guest orders, and") && report.contains("With them, revenue was"))
     }
 }

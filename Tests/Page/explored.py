@@ -52,7 +52,7 @@ def check_overview(visit: Visit, orders: Orders) -> None:
     now, before = ([o for o in orders if o[0] % len(REGIONS) == 0 and o[1] // 30 == period] for period in (0, 1))
     fall = 1 - sum(order[2] for order in now) / sum(order[2] for order in before)
     headline = visit.open("overview", ".trend .plot").text("h1")
-    expect(f"{FALLEN} (region, −{fall:.0%})" in headline, f"a fall of {fall:.0%} is headed {headline!r}")
+    expect(f"region “{FALLEN}” (−{fall:.0%})" in headline, f"a fall of {fall:.0%} is headed {headline!r}")
     expect("Too early to compare" in visit.text(".figure:nth-child(2)"), "a window that was filling is compared")
     expect(count(visit.text(".figure:has-text('Revenue at risk') b")) > 0, "no revenue is at risk")
     fits_two_screens(visit)
@@ -68,7 +68,7 @@ def check_segments(visit: Visit, orders: Orders) -> None:
     page, name = visit.open("customers", "main tbody").page, "老客 <i>&"
     totals = collections.Counter(order[0] for order in orders)
     tests = [(5 <= total <= 9, customer % len(REGIONS) < 2) for customer, total in totals.items()]
-    page.click("text=New segment")
+    visit.filter().click("text=New segment")
     page.select_option("#field-0", "orders_total")
     page.select_option("#sign-0", "between")
     page.fill("[name=value-0]", "5")
@@ -83,7 +83,7 @@ def check_segments(visit: Visit, orders: Orders) -> None:
     visit.usable()
     page.click("dialog .primary")
     visit.answered("segment=")
-    page.click("text=Edit segment")
+    visit.more().click("text=Edit segment")
     expect(page.input_value("#sign-0") == "between", "the range is not drawn again")
     page.select_option("#joint", "or")
     page.click("dialog .primary")
@@ -93,7 +93,7 @@ def check_segments(visit: Visit, orders: Orders) -> None:
     with page.expect_download() as download:
         page.click("text=(CSV)")
     expect(len(download.value.path().read_text().splitlines()) == members + 1, "the export has other customers")
-    page.click("text=Compare with all")
+    visit.more().click("text=Compare with all")
     expect(visit.text("dialog tbody tr").split()[1:] == [str(members), str(len(totals))], "others are compared")
     expect(name in visit.text("dialog thead"), "the name is not shown as text")
     visit.picture("segment-compared")
@@ -107,15 +107,16 @@ def check_segments(visit: Visit, orders: Orders) -> None:
     links = page.locator("main a[href*='moved=']").evaluate_all("all => all.map(a => a.getAttribute('href'))")
     expect(links and all("segment=" in link for link in links), f"a list of movers loses the segment: {links}")
     page.click(".side [data-view=customers]")
-    page.click(".segments >> text=Delete")
+    visit.answered("customers")
+    visit.more().click("text=Delete segment")
     page.click("dialog .primary")
     visit.answered("segment=", isGone=True)
     page.go_back()
-    page.wait_for_selector(".segments .problem")
+    page.wait_for_selector(".chips .problem")
     expect(visit.text("h1") == "0 customers", "a deleted segment selects somebody")
     rule = 'churn_risk > 0.07 && !(customer.region in ["a\\"b", "c"]) && (recency > 9 || idle > 2 * usual_gap)'
     visit.open(f"customers?rule={urllib.parse.quote(rule)}").answered("rule=")
-    page.click("text=New segment")
+    visit.filter().click("text=New segment")
     fields = [page.input_value(f"#field-{row}") for row in range(3)]
     expect(fields == ["churn_risk", "customer.region", ""], f"the rule is drawn as {fields}")
     expect(page.text_content(".matches code") == rule, "the builder has changed the rule")
@@ -144,7 +145,7 @@ def selects(rule: str, customer: dict[str, int]) -> bool:
 def check_groups(visit: Visit, orders: Orders) -> None:
     """The cards divide the customers, their figures are today's, and a saved group is named in its report."""
     page, customers = visit.open("customers", "main tbody").page, values_today(orders)
-    page.click("text=Find groups")
+    visit.filter().click("text=Find groups")
     for method in ("tree", "percentiles", "kmeans"):
         page.click(f".choices [href*={method}]")
         visit.answered(method)
@@ -156,7 +157,9 @@ def check_groups(visit: Visit, orders: Orders) -> None:
             size, share = len(members), total["spend"] / sum(customer["spend"] for customer in customers)
             phrases = [f"{size} customers", f"{share:.0%} of revenue"]
             if method == "kmeans":
-                phrases += [f"{total['recency'] / size:.0f} days since", f"€{total['spend'] / size:,.0f} in total"]
+                phrases += [f"{total['recency'] / size:.0f} days since", f"€{total['spend'] / size:,.0f} in 365"]
+                is_frequent = total["orders"] / size > sum(each["orders"] for each in customers) / len(customers)
+                phrases += ["Frequent" if is_frequent else "Occasional"]
                 phrases += [f"and {round(total['orders'] / size, 1):g} order"]
             expect(all(phrase in card.inner_text() for phrase in phrases), f"{card.inner_text()!r} lacks {phrases}")
             sizes.append(size)
@@ -168,7 +171,7 @@ def check_groups(visit: Visit, orders: Orders) -> None:
     page.click("dialog .primary")
     page.wait_for_selector(f"h1:text-is('{sizes[-1]} customers')")
     page.click(".side [data-view=revenue]")
-    page.click("text=Monthly report…")
+    page.click("text=Monthly report")
     with page.expect_download() as download:
         page.click("dialog .primary")
     report = download.value.path().read_text()
@@ -192,7 +195,7 @@ def check_calls(visit: Visit) -> None:
     visit.picture("explored-calls")
     visit.open("follow-up", ".tick.on")
     expect(page.locator("tbody .person").all_inner_texts() == names, "a call changed today's list")
-    expect(visit.text("h1").startswith(f"{len(names) - 1} calls left"), f"the headline is {visit.text('h1')}")
+    expect(visit.text("h1").startswith(f"{len(names) - 1} customers to contact"), f"the headline is {visit.text('h1')}")
 
 
 def check(place: Place, orders: Orders) -> None:
@@ -205,8 +208,8 @@ def check(place: Place, orders: Orders) -> None:
         visit.open("rules").answered("rules")
         expect(re.search(r"top 20 ?%.*€[\d,]+", visit.text(), re.IGNORECASE), "the top tier lacks today's amount")
         reading = visit.open("operations", ".reading").text()
-        expect(f"add up to EUR {sum(order[2] for order in orders):,}.00" in reading, "the orders' total is missing")
-        expect(re.search(r"Row \d+: amount (\S+)\s+= EUR \1", reading), "no order is worked out")
+        expect(f"add up to €{sum(order[2] for order in orders):,}.00" in reading, "the orders' total is missing")
+        expect(re.search(r"Row \d+: amount (\S+)\s+= €\1", reading), "no order is worked out")
         expect(re.search(r"Order time\s+date\s+Amount\s+amount\s+Portrait\s+region", reading), "roles are missing")
         visit.quiet()
     for language, width in (("en-US", 1280), ("zh-CN", 390)):

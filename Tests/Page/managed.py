@@ -70,8 +70,9 @@ def lapse(shop: Shop, playbook: str) -> None:
 def start_win_back(shop: Shop, user: Manager, name: str, playbook: str) -> None:
     """It has two offers for the top tier. The destination has the default events, so it hears of the holdout."""
     user.open_form(template="win_back", audience='tier == "high_value"', name=name, wait="0")
+    user.fill_form(**{"code-0": OFFERS["A"]})
     user.button("form.variant.add").click()
-    user.fill_form(**{"code-0": OFFERS["A"], "code-1": OFFERS["B"], "cost-1": "0,5"})
+    user.fill_form(**{"code-1": OFFERS["B"], "cost-1": "0,5"})
     user.button("form.test").click()
     expect(user.main).to_contain_text(user.words("form.test.sent", n=2, to="crm"))
     tests = actions(shop, playbook, is_test=True)
@@ -102,14 +103,20 @@ def change_win_back(shop: Shop, user: Manager, name: str, playbook: str) -> None
     user.inspect("cards")
 
 
-def send_campaign(shop: Shop, user: Manager, name: str, playbook: str) -> None:
-    """It is scheduled for the top tier, and then sent at once. The preview's rows add up to those who get it."""
+def send_campaign(shop: Shop, user: Manager, name: str) -> None:
+    """It is begun in Campaigns without a segment, scheduled for the top tier, and then sent at once.
+
+    The preview states the shop's cap, and its rows add up to those who get it."""
     user.open_form(audience='tier == "high_value"', name=name, holdout="0", trigger="later", time="2099-01-02T09:30")
     user.preview_form()
     user.submit_form()
     expect(user.card(name)).to_contain_text("09:30")
+    # The server names it, as it does a campaign that is sent through the API.
+    (playbook,) = (each["playbook"] for each in cockpit(shop, "names")["campaigns"] if each["name"] == name)
+    assert re.fullmatch(name.replace(" ", "_") + "-[0-9a-f]+", playbook), playbook
     user.change_form(name, trigger="now")
     expect(user.preview_form().locator("dd")).to_have_text(["20", "− 4", "− 0", "− 0", "16"])
+    expect(user.main.locator(".outcome")).to_contain_text("Your shop contacts a customer at most once in 7 days.")
     user.inspect("send")
     user.submit_form()
     wanted = {customer for customer, spend in BUYERS.items() if spend > 1000 and spend % 500}
@@ -124,7 +131,7 @@ def cancel_campaign(shop: Shop, user: Manager, name: str) -> None:
     user.fill_form(trigger="later", time="2099-01-02T09:30")
     expect(user.preview_form().locator("dd")).to_have_text(["30", "− 6", "− 0", "− 0", "24"])
     user.submit_form()
-    user.button("playbook.cancel", user.card(name)).click()
+    user.offered("playbook.cancel", user.card(name)).click()
     user.confirm()
     expect(user.card(name)).to_have_count(0)
     assert name not in [each["name"] for each in cockpit(shop, "names")["campaigns"]]
@@ -151,7 +158,7 @@ def run_campaigns(shop: Shop, place: Place) -> None:
         order(shop, customer, amount, days_ago=5, agrees=amount % 500 > 0)
     shop.wait_for("the customers", lambda: len(shop.totals()) == len(BUYERS))
     with enter(shop, place, "en", 1280) as english, enter(shop, place, "zh-CN", 390) as chinese:
-        send_campaign(shop, english, "Spring sale", "spring_sale")
+        send_campaign(shop, english, "Spring sale")
         cancel_campaign(shop, chinese, "双11")
         for user, name, playbook in (english, "VIP come back", "vip_come_back"), (chinese, "贵宾挽回", "gbwh"):
             start_win_back(shop, user, name, playbook)

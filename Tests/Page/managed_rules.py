@@ -39,7 +39,7 @@ def open_shop(shop: Shop) -> None:
 def save_group(shop: Shop, user: Manager, name: str, place: int) -> None:
     """The segment holds the customers whom the card has counted. explored.py checks the cards themselves."""
     user.go("customers")
-    user.main.get_by_role("link", name=user.words("groups")).click()
+    user.filter().get_by_role("link", name=user.words("groups")).click()
     card = user.main.locator(".proposed").nth(place)
     size = card.get_by_role("link").inner_text()
     user.inspect("groups")

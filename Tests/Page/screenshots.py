@@ -50,7 +50,8 @@ def photograph(browser: Browser, link: str, folder: pathlib.Path) -> None:
     customer = show(browser, link, "follow-up").locator("main tbody .person").first.get_attribute("href") or ""
     page = show(browser, link, customer.removeprefix("#/"))
     page.set_viewport_size({"width": WIDTH, "height": 1240})
-    page.get_by_role("heading", name="Churn risk over time").wait_for()
+    page.get_by_text("History: risk").click()
+    page.wait_for_selector(".risk .forecast")
     save(page.screenshot(), folder / "risk.png")
 
 

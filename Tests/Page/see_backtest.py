@@ -4,39 +4,33 @@ from see_risks import Answer, alter
 from visit import Place, Visit, expect
 
 
+def open_backtest(visit: Visit) -> None:
+    visit.open("rules").page.wait_for_selector(".backtest [aria-busy=false]", state="attached")
+    visit.page.click(".backtest > summary")
+
+
 def see_the_backtest(place: Place) -> None:
     """The card loads after the view, and is accessible in both languages."""
     for language, width in (("en-US", 1280), ("zh-CN", 390)):
         with Visit(place, language, width=width) as visit:
-            visit.open("rules", ".backtest [aria-busy=false]")
-            visit.page.click(".about > summary")
+            open_backtest(visit)
             visit.picture(f"backtest-{language}")
             visit.fits()
             visit.usable()
             visit.quiet()
 
 
-def own_calibration_chart(place: Place) -> None:
-    """Each bin with customers has a dot, which lies above the diagonal if more of them churned than predicted."""
+def own_backtest_in_plain_words(place: Place) -> None:
+    """The card has the verdicts and their figures."""
     with Visit(place) as visit:
-        visit.open("rules", ".backtest [aria-busy=false]")
-        visit.page.click(".about > summary")
-        sides = visit.page.evaluate(
-            """() => {
-                const box = document.querySelector('.about .plot path').getBBox();
-                const diagonal = x => box.y + box.height * (1 - (x - box.x) / box.width);
-                return [...document.querySelectorAll('.about .plot circle')]
-                    .map(dot => (dot.cy.baseVal.value < diagonal(dot.cx.baseVal.value) ? '+' : '-')).join('');
-            }"""
-        )
-        expect(sides == "+-++-+-+-", f"the dots lie on the sides {sides}")
-        words = visit.text(".backtest")
-        for part in ("better than recency alone", "70%", "41%", "58%", "early for 66%", "held 75%", "reached 62%"):
+        open_backtest(visit)
+        words = " ".join(visit.text(".backtest").split())
+        for part in ("better than recency alone", "70%", "41%", "58%", "early for 66%", "reached 75%", "reached 62%"):
             expect(part in words, f"the card lacks '{part}'")
         for part in ("2.7 percentage", "4.4 points", "7,216", "6,310", "no past clicks"):
-            expect(part in visit.text(".about") and part not in words, f"'{part}' is not behind the disclosure")
+            expect(part in words, f"the card lacks '{part}'")
         for jargon in ("AUC", "Brier", "lost"):
-            expect(jargon not in words + visit.text(".backtest-details"), f"the backtest says '{jargon}'")
+            expect(jargon not in words, f"the backtest says '{jargon}'")
         expect(visit.page.locator(".backtest .tag").count() == 1, "exactly one result should be an estimate")
 
 
@@ -44,7 +38,7 @@ def own_backtest_explains_recall_without_raises(place: Place) -> None:
     """A warning can reach those who left without being raised in the tested period."""
     with Visit(place) as visit:
         alter(visit, "backtest", lambda x: x["warnings"][0].update(raised=0, early_recall=0.2))
-        visit.open("rules", ".backtest [aria-busy=false]")
+        open_backtest(visit)
         expect("before or after the tested period" in visit.text(".backtest"), "the recall is not explained")
 
 
@@ -52,7 +46,7 @@ def own_backtest_without_good_news(place: Place) -> None:
     """The card says when the model is no better than recency, and when the history is too short."""
     for state, sentence in (("ill", "no better than recency"), ("young", "too short")):
         with Visit(place, state=state) as visit:
-            visit.open("rules", ".backtest [aria-busy=false]")
+            open_backtest(visit)
             expect(sentence in visit.text(".backtest"), f"the card lacks '{sentence}'")
             visit.quiet()
 
@@ -62,12 +56,12 @@ def own_backtest_that_long_lost_customers_flatter(place: Place) -> None:
 
     def spoil(answer: Answer) -> None:
         answer["last_year"]["better_than_guessing"] = False
-        answer["any_warning"]["misses_most"] = True
+        answer["any_warning"]["mostly_late"] = True
         answer["warnings"][0]["better_than_baseline"] = False
 
     with Visit(place) as visit:
         alter(visit, "backtest", spoil)
-        visit.open("rules", ".backtest [aria-busy=false]")
+        visit.open("rules", ".backtest[open] [aria-busy=false]")
         words = visit.text(".backtest")
         for part in ("no better than guessing", "too late or not at all", "no better than picking"):
             expect(words.count(part) == 1, f"the card should say '{part}' once")
@@ -83,5 +77,5 @@ def own_backtest_may_take_a_minute(place: Place) -> None:
             window.fetch = (url, options) =>
               url === 'v1/backtest' && options.signal.ms < 60000 ? Promise.reject('timed out') : send(url, options);
         """)
-        visit.open("rules", ".backtest [aria-busy=false]")
+        open_backtest(visit)
         expect("Precision" in visit.text(".backtest"), "the page gave up on the backtest")

@@ -45,8 +45,8 @@ def own_calls_give_true_reasons(place: Place) -> None:
         visit.open("follow-up")
         for index, sentence in enumerate(cases.values()):
             expect_text(visit, f"tbody tr >> nth={index}", f"{sentence}; no order for 40 days")
-        expect_text(visit, "tbody tr >> nth=4", "Usually orders every 56 days, and last ordered", "Last seen")
-        expect_text(visit, ".card:has(.calls) >> nth=1", "One-time buyers", "Ordered only once")
+        expect_text(visit, f"tbody tr >> nth={len(cases)}", "Usually orders every 56 days, and last", "Last visit")
+        expect_text(visit, f"tbody tr >> nth={len(cases) + 1}", "Ordered only once")
         expect_text(visit, "tbody tr", "usually ¥5,000")
         expect("2040" not in visit.text(), "the list names the day of the downgrade")
         expect_text(visit.open("follow-up?list=rising"), "tbody", "average of ¥300 would make them High value")
@@ -94,6 +94,26 @@ def own_calls_form_sends_the_date(place: Place) -> None:
         page.unroute_all(behavior="ignoreErrors")
 
 
+def own_calls_are_written_once(place: Place) -> None:
+    """A slow server gets one request for two taps. The button that deletes an entry says so."""
+    later = {"urgency": None, "put_off": {"until": "2040-01-02", "at": instant(NOW)}}
+    with Visit(place) as visit:
+        change_rows(visit, [{}, later | {"customer_id": 'a"b'}])
+        page, held = visit.open("follow-up", ".tick").page, []
+        page.route("**/v1/calls?id=*", lambda route: held.append(route))
+        for button in page.locator(".tick").all():
+            button.evaluate("button => { button.click(); button.click(); }")
+        page.evaluate("fetch('v1/status').then(() => null)")
+        methods = sorted(route.request.method for route in held)
+        expect(methods == ["DELETE", "POST"], f"it sends {methods}")
+        expect(page.get_by_role("button", name="Put off").is_disabled(), "the call can be put off meanwhile")
+        expect_text(visit, ".tick.on", "Undo")
+        for route in held:
+            route.fulfill(status=503, json={})
+        page.locator(".tick").first.click(trial=True)
+        page.unroute_all(behavior="ignoreErrors")
+
+
 def demo_calls_are_put_off_and_put_back(place: Place) -> None:
     """On the real server, a call moves to its own tab and back."""
     with Visit(place) as visit:
@@ -123,8 +143,8 @@ def own_calls_customer_shows_the_worst_warning(place: Place) -> None:
 
     with Visit(place) as visit:
         alter(visit, "customer", warn)
-        page = visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}").page
-        shown = page.locator(".crumbs .warned, .raised h2").all_inner_texts()
+        page = visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}").unfold().page
+        shown = page.locator("h1 .warned, .raised h2").all_inner_texts()
         expect(len(shown) == 2 and all("Overdue" in text for text in shown), f"it shows {shown}")
         page.click(".about > summary")
         expect("Slipping" not in visit.text(".about"), "a milder warning is named")

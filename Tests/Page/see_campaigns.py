@@ -51,42 +51,44 @@ def sound(visit: Visit, name: str) -> None:
 
 
 def own_campaigns_say_what_pays(place: Place) -> None:
-    """Each verdict comes with its figures, and an interval lies on the side of zero that its numbers say."""
+    """Each verdict comes with its figures, and only a proven profit is in the open."""
     with Visit(place) as visit:
         visit.open("follow-up")
         for key, view in (("7", "rules"), ("8", "operations"), ("9", "campaigns")):
             visit.page.keyboard.press(key)
             visit.answered(view)
-        expect(visit.text("h1") == '"win_back" pays', f"the headline is {visit.text('h1')}")
-        expect_text(visit, ".lead", "¥20,000 in extra profit", '"Autumn gift" costs more', '"birthday" is broken')
-        expect_text(visit, f"{card('win_back')} tbody", "Holdout\t2,400\t–\t2,000\t20%\t¥40.00", "4,785\t4,000\t30%")
-        coupon, reminder = (f"{card('win_back')} .arm:has-text('{name}')" for name in ("coupon", "reminder"))
-        expect_text(visit, coupon, "Pays", "+10 points", "+¥13.60 to +¥26.40", "+¥5.00", "+¥20,000", "+167%")
-        expect_text(visit, reminder, "Inconclusive", "ROI\n–", "−¥5.40 to +¥7.40")
-        for selector, sides in ((coupon, [1, 1]), (reminder, [-1, 1]), (card("Autumn gift"), [-1, -1])):
-            drawn = visit.page.locator(f"{selector} .interval").last.evaluate(
-                "e => { const [range, zero] = [...e.children].map(part => part.getBoundingClientRect());"
-                " return [range.left, range.right].map(x => Math.sign(x - zero.left)); }"
-            )
-            expect(drawn == sides, f"the ends of the profit of {selector} lie at {drawn}")
+        expect(visit.text("h1") == '"win_back" is profitable', f"the headline is {visit.text('h1')}")
+        expect_text(visit, ".lead", "¥20,000 extra", '"Autumn gift" costs more', '"birthday" is broken')
+        expect_text(visit, f"{card('win_back')} .brief", "No message\t2,400\t\n20%", "30%\t+¥20,000", "Inconclusive")
+        expect("ROI" not in visit.text(), "the details are in the open")
+        for summary in visit.page.locator(".campaign .card-body > details > summary").all():
+            summary.click()
+        rows = visit.page.locator(f"{card('win_back')} .detailed").first.locator("tr").all_inner_texts()
+        figures = " ".join(" ".join(rows).split())
+        for part in (
+            "No message reminder coupon", "Measured 2,000 of 2,400 4,000 of 4,800", "4,785", "¥40.00", "+10 points",
+            "+¥13.60 to +¥26.40", "−¥5.40 to +¥7.40", "+¥5.00", "ROI – +167%",
+        ):
+            expect(part in figures, f"the details lack {part!r}: {figures}")
         expect_text(visit, card("call"), "No verdict yet", "5,200 more customers")
         expect_text(visit, f"{card('win_back')} .audience", 'the warning "Overdue"', "Total spend is at least ¥100")
         expect_text(visit, card("newsletter"), "Who: Recipients chosen in the other system")
         expect_text(visit, card("Autumn gift"), "Who: The selection was not recorded")
         expect("assumes a margin" not in visit.text(), "the assumptions are in the open")
-        visit.page.locator(".about > summary").click()
-        expect_text(visit, ".about", "assumes a margin of 40%", "conversion of 95%")
+        visit.page.locator(".stack > .about > summary").click()
+        expect_text(visit, ".stack > .about", "assumes a margin of 40%", "conversion of 95%")
         expect_text(visit, card("birthday"), "Broken", "Check the destination")
         expect_text(visit, card("newsletter"), "not an effect", "Change in conversion", "+5 points", "410")
         expect(not re.search("ROI|profit|Uplift", visit.text(card("newsletter"))), "a comparison claims an effect")
-        visit.page.wait_for_selector(".reach dl")
+        visit.page.click(".reach:has(dl) summary")
         expect_text(visit, card("welcome"), "No customer has entered", "Running", "1,290", "about 36.5% of the")
         figures = visit.page.locator(".reach dd").all_inner_texts()
-        expect(figures == ["1,500", "180", "264", "1,056"], f"the reach does not add up: {figures}")
-        for summary in visit.page.locator(f"{card('win_back')} summary").all():
+        start, *losses, rest = (int(re.sub(r"\D", "", figure)) for figure in figures)
+        expect([start, sum(losses), rest] == [1500, 180 + 264, 1056], f"the reach does not add up: {figures}")
+        for summary in visit.page.locator(f"{card('win_back')} details details > summary").all():
             summary.click()
         expect_text(visit, card("win_back"), "Skipped (1,559)", "They ordered while waiting\t1,204", "Earlier phase")
-        expect_text(visit, f"{card('win_back')} details tbody tr", "High value", "reminder", "20.5%")
+        expect_text(visit, f"{card('win_back')} details details tbody tr", "High value", "reminder", "20.5%")
         expect_text(visit, ".phase", "it earns less")
         sound(visit, "campaigns-open")
         visit.quiet()
@@ -105,26 +107,20 @@ def own_campaigns_without_a_result(place: Place) -> None:
 
     with Visit(place, state="bare") as visit:
         expect_text(visit.open("campaigns"), "main", "No campaigns yet", "Export as a campaign")
-        expect("playbooks:" not in visit.text(), "the example needs a warning that this shop lacks")
         sound(visit, "campaigns-empty")
         visit.quiet()
     with Visit(place) as visit:
         alter(visit, "campaigns", keep_undecided)
         visit.page.route("**/v1/playbooks/reach", lambda route: route.fulfill(status=429, json={"detail": "busy"}))
-        visit.open("campaigns", ".reach:has-text('busy')")
+        visit.open("campaigns", ".campaign")
+        for name in "welcome", "call":
+            visit.page.locator(card(name)).get_by_text("Details").first.click()
+        visit.page.wait_for_selector(".reach:has-text('busy')")
         expect_text(visit, "h1", "It is too early to say what pays")
         expect_text(visit, card("call"), "12 customers cannot be measured", "being measured now")
         expect_text(visit, card("call"), "Held-out accounts that share a recipient's inbox: 49.")
         expect_text(visit, card("old"), "can never be measured here", "rfmd campaigns measure")
         visit.quiet(isRefused=True)
-
-
-def own_campaigns_example_names_only_what_exists(place: Place) -> None:
-    """The playbook that the empty view offers has one of the shop's warnings, and needs no destination."""
-    with Visit(place, state="files") as visit:
-        alter(visit, "names", lambda names: names.update(warnings=[names["warnings"][0] | {"name": "late"}]))
-        example = visit.open("campaigns").text("main pre")
-        expect("{ warning: late }" in example and "to:" not in example, f"it offers {example}")
 
 
 def own_campaigns_without_a_useful_effect(place: Place) -> None:
@@ -147,7 +143,7 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         page = visit.page
         visit.open("customers?in.tier=high_value", "main tbody")
         selected = int(re.sub(r"\D", "", visit.text("h1")))
-        page.get_by_label("File format").select_option("comma")
+        visit.more().get_by_label("File format").select_option("comma")
         page.get_by_role("button", name="Export as a campaign").click()
         form = page.get_by_role("dialog")
         form.get_by_label("Name").fill("win_back")
@@ -173,14 +169,18 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         page.locator(".note button").click()
         own = page.locator(card(MARKUP))
         expect_text(visit, f"{card(MARKUP)} .audience", "Tier: High value")
+        own.locator(".menu summary").click()
         with page.expect_download() as second:
             own.get_by_role("link", name="Download recipients").click()
         expect(ids(second.value) == recipients, "the second download differs")
         expect(not page.locator("main img").count(), "a name became markup")
+        own.locator(".menu summary").click()
         own.get_by_role("button", name="Delete").click()
         page.keyboard.press("1")
         page.keyboard.press("Escape")
         page.wait_for_selector("dialog", state="detached")
+        # The focus is back on the menu.
+        page.keyboard.press("Enter")
         own.get_by_role("button", name="Delete").click()
         form.get_by_role("button", name="Delete").click()
         own.wait_for(state="detached")
@@ -199,10 +199,10 @@ def own_campaigns_follow_the_filter(place: Place) -> None:
         page.route("**/v1/campaigns?*", lambda route: route.fulfill(json=answer))
         allow_edits(visit, NO_EDITS)
         open_segment(visit, QUIET, editing=True, can_manage=True)
-        visit.open(f"campaigns?segment={QUIET['name']}&tagged=fan", ".launch")
+        visit.open(f"campaigns?segment={QUIET['name']}&tagged=fan", "#launch")
         expect_text(visit, "main", "The filter hides 1 campaign", "7 of its customers match")
         expect(page.locator(".campaign h2").all_inner_texts() == ["c7"], "other campaigns are listed")
-        page.click(".launch .primary")
+        page.click("#launch")
         page.get_by_label("Campaign name").fill("Fans")
         rule = drafted(visit)["when"]
         expect(rule == f'tagged("fan") && ({QUIET["where"]})', rule)
@@ -224,6 +224,7 @@ def own_campaigns_keep_what_the_form_does_not_show(place: Place) -> None:
         page.get_by_label("Campaign name").fill(MARKUP)
         expect(drafted(visit) == definition | {"label": MARKUP}, "a new name changes more")
         page.get_by_label("Who").select_option(label="Quiet ones")
+        page.click("text=More options")
         page.get_by_label("Delay", exact=True).fill("36 hours")
         page.get_by_label("Offer").last.fill("")
         wanted = {key: value for key, value in definition.items() if key not in ("with", "cost")} | {
@@ -234,6 +235,22 @@ def own_campaigns_keep_what_the_form_does_not_show(place: Place) -> None:
         page.get_by_role("button", name="中文").click()
         expect(page.get_by_label("活动名称").input_value() == MARKUP, "another language empties the form")
         visit.quiet()
+
+
+def own_campaigns_form_keeps_the_focus(place: Place) -> None:
+    """The view is refreshed when an earlier edit takes effect, which may be in the middle of a word."""
+    with Visit(place) as visit:
+        alter(visit, "session", lambda session: session.update(editing=True, can_manage=True))
+        allow_edits(visit, NO_EDITS)
+        page = visit.open("campaigns", "#launch").page
+        page.click("#launch")
+        field = page.locator(".compose [name=code-0]")
+        field.fill("OLD")
+        field.select_text()
+        page.evaluate("document.querySelector('main h1').dataset.old = ''; dispatchEvent(new Event('renew'))")
+        page.wait_for_selector("main h1:not([data-old])")
+        page.keyboard.type("BACK10")
+        expect(field.input_value() == "BACK10", f"the code is {field.input_value()!r}")
 
 
 def own_campaigns_sent_to_a_segment(place: Place) -> None:
@@ -252,7 +269,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         action = arm(group("action", entered), holdout, delivered=delivered)
         sent = campaign("Sale", "playbook", holdout, [action], playbook="sale", selection={"trigger": trigger}, **more)
         answer["campaigns"] = [*examples(), sent]
-        page.wait_for_selector(f".launch + {card('Sale')} .status.{status}")
+        page.wait_for_selector(f"header + {card('Sale')} .status.{status}")
         expect("No customer has entered" not in visit.text(".campaign"), "it denies the sending")
 
     with Visit(place) as visit:
@@ -260,39 +277,56 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         page.route("**/v1/campaigns", lambda route: route.fulfill(json=answer))
         allow_edits(visit, edits, postponed_until=hours(2))
         open_segment(visit, QUIET, editing=True, can_manage=True)
-        visit.open("campaigns", ".launch")
-        page.click(".launch .primary")
+        visit.open("campaigns", "#launch")
+        page.click("#launch")
         page.get_by_label("Campaign name").fill("Sale")
+        choices = str(page.text_content("[name=to]"))
+        expect("our own software collects" in choices and "Kafka" not in choices, f"the destinations are {choices!r}")
         page.keyboard.press("Enter")
         expect_text(visit, ".compose .problem", "Choose who gets it")
         page.get_by_label("Who").select_option(label="Quiet ones")
         found = drafted(visit)
         wanted = {"with": {"label": "Sale"}, "trigger": {"once": "now"}, "when": QUIET["where"], "to": "crm"}
-        expect(found == wanted | {"name": "sale", "holdout": "20%"}, f"the form sent {found}")
+        expect(found == wanted | {"holdout": "20%"}, f"the form sent {found}")
         figures = page.locator(".tally dd").all_inner_texts()
         expect(figures == ["62", "− 7", "− 5", "− 10", "− 3", "37"], f"the preview does not add up: {figures}")
-        expect_text(visit, ".outcome", "at most 2 times in 7 days", "share an inbox")
+        expect_text(visit, ".outcome", "at most 2 times in 7 days", "share an inbox", "as Sale-1f")
         sound(visit, "campaigns-send")
         edits["objects"] = [{"kind": "playbook", "name": "sale", "definition": {"trigger": trigger}}]
         page.click("text=Send after quiet hours")
-        expect_text(visit, ".launch + .campaign:has(.waiting)", "Quiet hours last until")
+        expect_text(visit, "header + .campaign:has(.waiting)", "Quiet hours last until")
         answer["quiet_until"] = None
         advance("sending", 0, None)
         advance("sent", 40, 40)
-        expect_text(visit, ".campaign", "Download recipients")
+        expect("Download recipients" in str(page.text_content(".campaign .menu")), "there is no download")
         advance("sending", 20, 20, postponed_until=hours(-0.5), waiting=25)
         expect_text(visit, ".campaign", "25 customers are waiting")
         advance("unconfirmed", 40, 31, postponed_until=hours(-2))
         expect_text(visit, ".campaign", "31 of 40")
         sound(visit, "campaigns-unconfirmed")
-        sent = {"kind": "playbook", "name": "sale", "after": {"trigger": trigger, "to": "crm", "holdout": 0.2}}
-        edits.update(objects=[], history=[{"time": hours(0), "changes": [sent]}])
+        skips = {"destinations": [{"actions": [{"playbook": "sale", "skipped_cap": 7, "skipped_again": 2}]}]}
+        page.route("**/v1/status", lambda route: route.fulfill(json={"delivery": skips}))
         page.reload()
-        page.click("text=Correct and send to the rest")
+        expect_text(visit, ".campaign:has(.status.sent)", "9 customers were skipped")
+        page.unroute("**/v1/status")
+        sent = {"kind": "playbook", "name": "sale", "after": {"trigger": trigger, "to": "crm", "holdout": 0.2}}
+        ended = {"kind": "playbook", "name": "sale", "before": sent["after"]}
+        edits.update(objects=[], history=[{"time": hours(0), "changes": [change]} for change in (ended, sent)])
+        page.reload()
+        expect_text(visit, ".campaign:has(.status.stopped)", "stopped after 31 of 40")
+        page.click("text=Correct and send again")
         found = drafted(visit)
-        wanted = {"name": "sale_corrected", "salt": "sale", "trigger": {"once": "now"}}
+        wanted = {"salt": "sale", "trigger": {"once": "now"}}
         expect(found == sent["after"] | wanted | {"with": {"label": "sale, corrected"}}, f"the correction is {found}")
         expect_text(visit, ".outcome", "can get this one too")
+        offers = page.get_by_label("Offer")
+        for code in ("A1", "B1"):
+            offers.last.fill(code)
+            page.click("text=Add a variant")
+        offers.last.fill("C1")
+        offers.first.fill("A2")
+        page.get_by_role("button", name="Remove").last.click()
+        expect([each.input_value() for each in offers.all()] == ["A2", "B1"], "the variants lose their codes")
         visit.quiet()
 
 
@@ -301,12 +335,13 @@ def own_campaigns_for_a_viewer(place: Place) -> None:
     with Visit(place) as visit:
         alter(visit, "session", lambda answer: answer.update(may=["look"]))
         visit.open("campaigns", ".campaign")
-        expect(not visit.page.locator(".campaign .buttons").count(), "a viewer can download or delete")
+        expect(not visit.page.locator(".campaign :is(.buttons, .menu)").count(), "a viewer can download or delete")
         visit.page.keyboard.press("4")
         visit.answered("customers")
         expect("campaign" not in visit.text(), "a viewer can create a campaign")
     with Visit(place, state="files") as visit:
-        expect("campaign" not in visit.open("customers", ".export").text(), "files offer a campaign")
+        visit.open("customers", "main tbody")
+        expect("campaign" not in str(visit.page.text_content("main")), "files offer a campaign")
 
 
 def own_campaigns_outcome_of_a_follow_up(place: Place) -> None:
@@ -353,8 +388,9 @@ def own_campaigns_in_other_views(place: Place) -> None:
         page = visit.page
         alter(visit, "customer", lambda answer: answer.update(playbooks=playbooks, playbooks_ahead=ahead))
         alter(visit, "operations", lambda answer: answer["delivery"].update(destinations=sender))
-        visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}", ".playbooks")
+        visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}").unfold()
         expect_text(visit, ".playbooks", "The wait ends", 'group is "coupon"', "in the holdout", "frequency cap")
+        expect_text(visit, ".playbooks", "handed over for sending", "does not confirm delivery", "still unsent")
         sound(visit, "customer-playbooks")
         page.keyboard.press("8")
         visit.answered("operations")
@@ -377,8 +413,8 @@ def demo_campaigns_have_verdicts(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("campaigns", ".campaign")
         paying, small = (f".campaign:has(.card-head .{verdict})" for verdict in ("pays", "inconclusive"))
-        expect_text(visit, "h1", visit.text(f"{paying} h2"), "pays")
-        expect(visit.page.locator(f"{paying} .interval.above").count(), "no interval lies above zero")
-        expect_text(visit, small, "too small to prove", 'the warning "Overdue"')
+        expect_text(visit, "h1", visit.text(f"{paying} h2"), "is profitable")
+        expect(visit.page.locator(f"{paying} .brief .better").count(), "no profit is shown")
+        expect_text(visit, small, "No clear effect", 'the warning "Overdue"')
         sound(visit, "campaigns-demo")
         visit.quiet()

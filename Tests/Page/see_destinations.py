@@ -25,7 +25,7 @@ def own_destinations_in_trouble(place: Place) -> None:
             expect_text(visit, ".destination", "erp", "webhook", MARKUP)
             expect(visit.page.locator(".destination img").count() == 0, "a receiver's text became markup")
             counts = visit.page.locator(".destination").first.locator("dd").all_inner_texts()
-            expect(counts[:1] + counts[2:] == ["100,002", "8,412", "0", "0", "31"], f"the counts are {counts}")
+            expect(counts[:1] + counts[2:] == ["100,002", "8,412", "31"], f"the counts are {counts}")
             expect(counts[1].startswith("25"), f"the oldest message has waited {counts[1]}")
             commands = visit.page.locator(".destination .command code").all_inner_texts()
             wanted = [

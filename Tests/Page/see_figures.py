@@ -52,13 +52,14 @@ def own_overview_opens_with_the_change(place: Place) -> None:
     """The first sentence has the clauses that the server chose, and each part of the waterfall leads to its customers."""
     tea = {"field": "category", "value": "Tea {x}", "measure": "orders", "now": 40, "before": 100, "growth": -0.6}
     tea |= {"switched": False, "moved": {"where": "orders_total > 1"}}
-    mate, named = tea | {"value": "Mate", "now": 60, "before": 0, "growth": None}, "Tea {x} (category, orders −60%)"
+    mate = tea | {"value": "Mate", "now": 60, "before": 0, "growth": None}
+    named = "the category “Tea {x}” (orders −60%)"
     overall = ", with no clear change overall."
     cases = [
         (750, [("fell", [], []), ("especially", [tea], [])], f"Revenue fell 25%, especially in {named}."),
         (1250, [("rose", [], []), ("but.fell", [tea], [])], f"Revenue rose 25%, but sales fell in {named}."),
         (990, [("only.fell", [tea], []), ("overall", [], [])], f"Sales fell in {named}{overall}"),
-        (990, [("switched", [mate], [tea]), ("overall", [], [])], "Customers switched from Tea {x} to Mate (category),"),
+        (990, [("switched", [mate], [tea])], "Customers switched their category from Tea {x} to Mate."),
         (750, [], "Revenue was "),
         (750, [("fell", [], [])], "Revenue fell 25%."),
     ]
@@ -84,9 +85,20 @@ def own_overview_opens_with_the_change(place: Place) -> None:
         expect(amounts == ["1000", "+200000", "+50", "−300", "−200000", "750"], f"the waterfall has {amounts}")
         visit.page.locator(".waterfall a").last.click()
         visit.answered("split=only_before")
-        expect(re.search(r"Ordered .*Jan.* but not .*Feb", visit.text()), "the list does not name its selection")
+        expect(re.search(r"Ordered .*Jan.* but not .*Feb", visit.text(".chips")), "the list does not name its selection")
         visit.quiet()
         visit.page.unroute_all(behavior="ignoreErrors")
+
+
+def own_the_chinese_headline_names_the_field_first(place: Place) -> None:
+    """A store's number means nothing until the reader knows that it is a store."""
+    store = {"field": "store", "value": "34280", "measure": "revenue", "growth": -0.67, "moved": {}}
+    clauses = [{"phrase": "fell", "causes": [], "from": []}, {"phrase": "especially", "causes": [store], "from": []}]
+    draw = """change => Promise.all([import('/shift.js'), import('/ui.js')])
+      .then(([{ shiftSentence }, { h }]) => h('p', {}, shiftSentence(change)).textContent)"""
+    with Visit(place, "zh-CN") as visit:
+        text = visit.open("rules").page.evaluate(draw, {"headline": clauses, "subject": "revenue", "growth": -0.25})
+        expect(text.endswith("25%，门店“34280”（−67%）尤为明显。"), f"the headline is {text!r}")
 
 
 def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
@@ -94,9 +106,14 @@ def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
     flat = {"value": 3000, "previous": 2800, "like_for_like": {"value": 3000, "previous": 3000}}
     selection = {"selects_on_behaviour": False, "omitted": [], "customers": 5}
     with Visit(place) as visit:
-        alter(visit, "overview", lambda x: (x["kpis"][0].update(flat), x.update(filter=selection)))
+        shorter = {"from": "2025-02-01", "to": "2025-02-28"}
+        alter(visit, "overview", lambda x: (x["kpis"][0].update(flat), x.update(filter=selection, comparison=shorter)))
         words = visit.open("overview", ".by-day .plot").text(".figure:first-child")
         expect("unchanged" in words and "Adjusted for" in words, f"the tile says {words!r}")
+        flat["like_for_like"] = None
+        visit.open("overview?case=0").answered("case=0")
+        words = visit.text(".figure:first-child")
+        expect("Not compared" in words and "%" not in words, f"the tile says {words!r}")
         selection["selects_on_behaviour"] = True
         visit.open("overview?case=1").answered("case=1")
         expect("selected by what they did" in visit.text(".lead"), "the lead does not explain the missing verdict")
@@ -140,7 +157,6 @@ def see_prospects_and_visitors_apart(place: Place) -> None:
         )
         for view in ("overview", "tiers"):
             visit.open(view).answered(view)
-            expect(visit.page.is_visible(".non-buyers") == (view == "overview"), f"{view} misplaces the numbers")
             visit.page.locator(".about > summary").click()
             visit.page.wait_for_selector(".non-buyers a[href*=orders_total]")
             expect("1,200 prospects, 1 visitor." in visit.text(".non-buyers"), f"{view} lacks the numbers")
@@ -151,8 +167,8 @@ def see_prospects_and_visitors_apart(place: Place) -> None:
 def see_who_moved_and_who_pays(place: Place) -> None:
     """Bands, cells and steps lead to as many customers as they say."""
     with Visit(place) as visit:
-        visit.open("tiers")
-        for selector in (".in-out a", ".cell:not(span)", "h1 + p a"):
+        visit.open("tiers").unfold()
+        for selector in (".cell:not(span)", "h1 + p a"):
             if visit.page.locator(selector).count():
                 leads(visit, selector, count(visit.text(selector)))
         leads(visit, ".stages li:last-child a", count(visit.text(".stages li:last-child b")))
@@ -170,7 +186,7 @@ def own_a_ladder_of_eight(place: Place) -> None:
     """With names as long as people make them."""
     for width in (1280, 820, 390):
         with Visit(place, width=width) as visit:
-            visit.open("tiers?ladder=size")
+            visit.open("tiers?ladder=size").unfold()
             visit.picture(f"tiers-of-eight-{width}")
             visit.fits()
             visit.quiet()
@@ -179,8 +195,8 @@ def own_a_ladder_of_eight(place: Place) -> None:
 def own_figures_of_a_week(place: Place) -> None:
     """Whoever points at a line reads how many there were."""
     with Visit(place) as visit:
-        visit.open("overview", ".plot .hit")
-        visit.page.locator(".plot .hit").hover()
+        visit.open("overview", ".trend .hit")
+        visit.page.locator(".trend .hit").hover()
         expect("High value" in visit.text("#tip") and count(visit.text("#tip b")) > 0, "nothing is said of that week")
 
 
@@ -189,7 +205,7 @@ def see_another_period(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("overview")
         before = visit.text(".figures")
-        visit.page.get_by_role("link", name="7 days", exact=True).click()
+        visit.period("Last 7 days")
         visit.answered("period=7d")
         expect(visit.text(".figures") != before, "the figures are those of the other period")
         visit.page.go_back()
@@ -204,9 +220,10 @@ def own_moves_are_filters(place: Place) -> None:
         visit.page.locator(".alerts a[href*=moved]").click()
         visit.page.wait_for_selector(".chip")
         expect("High value" in visit.text(".chip"), "nothing says how they moved")
-        visit.page.get_by_label("Tier", exact=True).select_option("potential")
+        visit.filter().get_by_label("Tier", exact=True).select_option("potential")
         visit.answered("in.tier=potential")
-        visit.page.locator(".chip").click()
+        visit.page.keyboard.press("Escape")
+        visit.page.click(".chip:has-text('Movement')")
         visit.answered("moved", isGone=True)
         visit.quiet()
 

@@ -11,23 +11,23 @@ STRANGE = ["<img src=x onerror=alert(1)>", "=1+1", "a/b?c#d%41&e", "\u202erevers
 
 
 def see_whom_to_call_first(place: Place) -> None:
-    """The first sentence names him, and he is the first of the list."""
+    """The main action names the first customer of the list."""
     with Visit(place) as visit:
         visit.open("follow-up")
         expect(len(visit.text("header .lead")) > 20, "no reason is given")
         if visit.page.locator("tbody").count():
             first = visit.text("tbody .person")
-            expect(visit.text("h1 .person") == first, "the first sentence names another than the list")
+            expect(visit.text(".primary bdi") == first, "the main action names another than the list")
 
 
 def see_the_silent_of_high_value_as_a_spreadsheet(place: Place) -> None:
     """By two fields and a button; Back takes one field after the other off again."""
     with Visit(place) as visit:
         visit.open("customers", "main tbody")
-        tier = visit.page.get_by_label("Tier", exact=True)
+        tier = visit.filter().get_by_label("Tier", exact=True)
         tier.select_option("high_value")
         visit.answered("in.tier=high_value")
-        visit.page.get_by_text("New segment").click()
+        visit.filter().get_by_text("New segment").click()
         visit.page.click("#add-condition")
         visit.page.get_by_label("Value", exact=True).fill("４０ days")
         visit.page.keyboard.press("Enter")
@@ -35,7 +35,7 @@ def see_the_silent_of_high_value_as_a_spreadsheet(place: Place) -> None:
         count = int(re.sub(r"\D", "", visit.text("h1")))
         if count:
             with visit.page.expect_download() as download:
-                visit.page.get_by_text("(CSV)").click()
+                visit.more().get_by_text("(CSV)").click()
             with open(download.value.path(), encoding="utf-8-sig", newline="") as file:
                 lines = list(csv.DictReader(file))
             expect(len(lines) == count, f"{len(lines)} lines for {count} customers")
@@ -54,7 +54,7 @@ def see_a_rule_and_its_fault(place: Place) -> None:
     """A rule is a filter too. One that is refused says where and why, and stays to be mended."""
     with Visit(place) as visit:
         visit.open("customers?in.tier=lost")
-        visit.page.get_by_text("Filter by a rule").click()
+        visit.filter().get_by_text("Filter by a rule").click()
         refused(visit, 'tier == "lost" || recnecy > 40', "recnecy")
         refused(visit, "(recency > 40")
         refused(visit, "recency > 40) || (recency < 3")
@@ -80,7 +80,7 @@ def own_places_in_a_rule(place: Place) -> None:
     """They come in bytes."""
     with Visit(place) as visit:
         visit.open("customers?in.tier=lost")
-        visit.page.get_by_text("Filter by a rule").click()
+        visit.filter().get_by_text("Filter by a rule").click()
         refused(visit, 'tier == "客" || recnecy > 40', "recnecy")
         refused(visit, "recency > 40) || (recency < 3", ")")
 
@@ -89,7 +89,7 @@ def see_numbers_as_people_type_them(place: Place) -> None:
     """And what is none is told at its field."""
     with Visit(place) as visit:
         visit.open("customers", "main tbody")
-        visit.page.get_by_text("New segment").click()
+        visit.filter().get_by_text("New segment").click()
         visit.page.select_option("#field-0", "spend_total")
         field = visit.page.get_by_label("Value", exact=True)
         field.fill("lots")
@@ -126,7 +126,7 @@ def own_strange_names_stay_text(place: Place) -> None:
             expect(visit.text("tbody .person") == name, f"the list shows {visit.text('tbody .person')!r}")
             visit.page.locator("tbody .person").first.click()
             visit.page.wait_for_selector(".facts")
-            expect(visit.text(".crumbs bdi") == name, f"the page shows {visit.text('.crumbs bdi')!r}")
+            expect(visit.text("h1 bdi") == name, f"the page shows {visit.text('h1 bdi')!r}")
             links = visit.page.get_by_text("Open in CRM").all()
             if name == "..":
                 expect(not links, "an id that is a step in a path leads somewhere else")
@@ -147,10 +147,10 @@ def own_ticks(place: Place) -> None:
         page = visit.open("follow-up", "main tbody").page
         names = page.locator("tbody .person").all_inner_texts()
         page.locator(".tick").first.click()
-        page.wait_for_selector("h1:has-text('9 calls left')")
+        page.wait_for_selector("h1:has-text('9 customers to contact')")
         expect(names[0] in visit.text(".note"), "nothing says whose call was recorded")
-        page.get_by_text("Undo").click()
-        page.wait_for_selector("h1:has-text('10 calls left')")
+        page.locator(".note").get_by_text("Undo").click()
+        page.wait_for_selector("h1:has-text('10 customers to contact')")
         page.locator(".tick").first.focus()
         # The keyboard goes on with the next customer.
         for done in range(1, 11):

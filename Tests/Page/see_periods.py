@@ -26,7 +26,7 @@ def see_calendar_periods(place: Place) -> None:
     with Visit(place) as visit:
         for view, kind in (("overview", "Month"), ("overview", "Year"), ("tiers", "Quarter")):
             visit.open(view)
-            visit.page.get_by_role("link", name=kind, exact=True).click()
+            visit.period(kind)
             visit.answered(f"period={kind.lower()}")
             answer = response(visit, f"{view}?period={kind.lower()}")
             period, dates = answer["period"], visit.text(".period-dates")
@@ -60,10 +60,35 @@ def own_a_past_month(place: Place) -> None:
         visit.page.locator(".figure:nth-child(3)").click()
         visit.page.wait_for_selector(".chip:has-text('At least 2 times')")
         visit.open(f"tiers?period={first:%Y-%m}", ".rungs")
-        expect_text(visit, ".rungs .card-head", f"are for {first:%B %Y}", f"as of {short(str(TODAY))}")
-        for selector in (".in-out a", "h1 + p a"):
-            leads(visit, selector, count(visit.text(selector)))
+        expect_text(visit, ".rungs .card-head", f"is for {first:%B %Y}", f"as of {short(str(TODAY))}")
+        leads(visit, "h1 + p a", count(visit.text("h1 + p a")))
         visit.quiet()
+
+
+def own_an_unknown_past_is_explained(place: Place) -> None:
+    """A tile says why it has no comparison, and a link says that the moves of its days are not known."""
+    first = str(TODAY - 100 * ONE_DAY)
+
+    def shorten(answer: Answer) -> None:
+        answer["since"] = {"orders": first, "changes": None}
+        for kpi in answer["kpis"]:
+            kpi["previous"] = None
+
+    problem = {"title": "invalid parameter", "parameter": "moved"}
+    with Visit(place) as visit:
+        alter(visit, "overview", shorten)
+        page = visit.open("overview?compare=year").page
+        expect_text(visit, ".figure", f"Not compared: the history begins on {short(first)}")
+        expect_text(visit, ".figure:nth-child(2)", "No earlier figure")
+        page.route("**/v1/customers?*", lambda route: route.fulfill(status=400, json=problem))
+        problem["moves_since"] = None
+        page.click(".figure:has-text('Churn rate')")
+        visit.answered("moved")
+        expect_text(visit, ".notice", "not known yet", "reconstructing the past")
+        problem["moves_since"] = str(first)
+        page.click(".notice button")
+        page.wait_for_selector(f".notice:has-text('History since {short(first)}')")
+        visit.quiet(isRefused=True)
 
 
 def see_the_ring(place: Place) -> None:
@@ -175,7 +200,7 @@ def see_drill_down_filters(place: Place) -> None:
         visit.open(f"customers?{query}", ".chip")
         expect(count(visit.text("h1")) == response(visit, f"customers?{query}")["total"], "a filter is not passed on")
         expect(query in str(visit.page.locator("a[download]").get_attribute("href")), "the export lacks a filter")
-        expect_text(visit, ".fields", "First order", "At least 2 times", short(months[-1]["to"]))
+        expect_text(visit, ".chips", "First order", "At least 2 times", short(months[-1]["to"]))
         visit.page.locator(".chip").last.click()
         visit.answered("min_orders", isGone=True)
         expect(visit.page.evaluate("location.hash") == f"#/customers?first_ordered={days}", "another filter is left")
@@ -189,22 +214,24 @@ def own_rounding_does_not_mislead(place: Place) -> None:
     shares = {0: "0%", 1e-6: "<0.01%", 6 / 23_570: "0.03%", 0.5: "50%"}
     shares |= {4329 / 4340: "99.7%", 1 - 1e-6: ">99.99%", 1: "100%"}
     with Visit(place) as visit:
-        alter(visit, "overview", lambda answer: answer["kpis"][0].update(value=1_073_853.42, previous=1_043_396.79))
+        alter(visit, "overview", lambda answer: answer["kpis"][0].update(value=10_738_534.2, previous=10_433_967.9))
         visit.open("overview")
-        expect_text(visit, ".figure", "¥1.074M", "2.9%", "was ¥1.043M")
+        expect_text(visit, ".figure", "¥10.74M", "2.9%", "was ¥10.43M")
         found = visit.page.evaluate("all => import('/ui.js').then(ui => all.map(x => ui.pct(x)))", list(shares))
         expect(found == list(shares.values()), f"the shares read {found}")
 
 
 def own_revenue_by_the_tier_at_the_start(place: Place) -> None:
-    """The table has the members and revenue of that day's tiers. Without a history, the view says so."""
+    """The table has the revenue of that day's tiers. Without a history, the view says so."""
+    spends = {"ordinary": 100, "high_value": 600, None: 300}
+    at_start = [{"rung": rung, "customers": 1, "spend": spend} for rung, spend in spends.items()]
     with Visit(place) as visit:
-        visit.open("tiers", ".tier-revenue")
-        answer = response(visit, "tiers")
-        expect(answer["at_start"], "the tiers at the start are unknown")
-        expect_text(visit, ".tier-revenue", short(answer["period"]["from"]))
-        shown = [count(text) for text in visit.page.locator(".tier-revenue tbody b").all_inner_texts()]
-        expect(shown == [int(row["spend"] + 0.5) for row in answer["at_start"]], f"the revenues are {shown}")
+        alter(visit, "tiers", lambda answer: answer.update(at_start=at_start))
+        visit.open("tiers", ".rungs")
+        expect_text(visit, "h1", "High value customers brought 60% of revenue")
+        expect_text(visit, ".rungs", short(response(visit, "tiers")["period"]["from"]))
+        shown = [count(text) for text in visit.page.locator(".rungs tbody b").all_inner_texts()]
+        expect(shown == [600, 0, 100, 0, 300], f"the revenues are {shown}")
         alter(visit, "tiers", lambda answer: answer.update(at_start=None))
         visit.page.reload()
         visit.page.locator(".about summary").click()

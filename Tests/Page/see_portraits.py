@@ -38,15 +38,16 @@ def sound(visit: Visit, picture: str) -> None:
 
 
 def own_portraits_with_nothing_declared(place: Place) -> None:
-    """The view shows the times of orders and says how to get more, and there is no filter."""
+    """The view shows the times of orders and says how to get more."""
     with Visit(place) as visit:
         visit.open("customers?in.tier=lost")
         total = number(visit.text("h1"))
-        go(visit, visit.page.get_by_role("link", name="View portrait"))
+        go(visit, visit.more().get_by_role("link", name="View portrait"))
         expect(number(visit.text("h1")) == total, "the portrait is of other customers than the list")
         visit.page.locator(".about summary").click()
-        expect_text(visit, "main", "Tier: Lost", "The busiest hour is Sun 20:00", "dimensions: [category")
-        expect(not visit.page.locator(".scope").count(), "there is a filter without anything to filter by")
+        expect_text(visit, ".chips", "Tier: Lost")
+        expect_text(visit, "main", "The busiest hour is Sun 20:00", "dimensions: [category")
+        expect(not visit.page.locator("[id^='is.'], #tagged").count(), "the filter offers what is not declared")
         sound(visit, "portraits-undeclared")
 
 
@@ -62,9 +63,23 @@ def own_portraits_compare_sales(place: Place) -> None:
         expect_text(visit, ".regions .footnote", "¥216,000")
         expect_text(visit, ".dimension:last-child tbody tr", "app", "¥70,000", "−30%")
         expect_text(visit, ".dimension", "ordered most often", "not a ranking by revenue", "1,400", "−30%", "+40%")
-        go(visit, visit.page.get_by_role("link", name="365 days"))
+        go(visit, visit.menu("#period").get_by_role("link", name="365 days"))
         expect_text(visit, ".lead", "no comparison")
         expect(not visit.page.locator("main .worse, main .better").count(), "an unknown period is compared")
+        visit.quiet()
+
+
+def own_portraits_give_a_selection_no_verdict(place: Place) -> None:
+    """Customers who are selected by their silence have always spent less than before."""
+    with Visit(place) as visit:
+        declare(visit.page, PROVINCES)
+        verdicts = visit.page.locator("main .worse, main .better")
+        visit.open("portraits?days=90", ".ranking")
+        expect(verdicts.count() > 1, "the whole shop has no changes")
+        for selection in ("rule=recency%3E60", "first_ordered=2025-01-01..2025-12-31"):
+            visit.open(f"portraits?days=90&{selection}").answered(selection.split("=")[0])
+            expect_text(visit, ".lead", "selected by what they did")
+            expect(not verdicts.count(), "a selection's own definition is shown as a change")
         visit.quiet()
 
 
@@ -120,7 +135,7 @@ def own_portraits_by_keyboard(place: Place) -> None:
     """The arrow keys move within a heat map, and a cell keeps the selection."""
     with Visit(place) as visit:
         sent = declare(visit.page, PROVINCES)
-        visit.open("portraits?tagged=fan&silent=3", ".week")
+        visit.open("portraits?tagged=fan&silent=3").unfold()
         expect_text(visit, ".by-rung", "ranked by customers")
         visit.page.locator(".week [tabindex='0']").focus()
         for key in ("ArrowRight", "ArrowDown", "Enter"):
@@ -136,13 +151,13 @@ def own_portraits_filter_carries_across_views(place: Place) -> None:
         sent = declare(visit.page, PROVINCES)
         visit.open("overview", ".alerts")
         expect_text(visit, ".alerts", "Potential customers click more", "up 45%", f"Orders from {MARKUP} fell to 31")
-        visit.page.get_by_text("Filter by attribute or tag").click()
+        visit.filter()
         for label, option, key in (("Customer type", MARKUP, "is.customer_type"), ("Age", "25–34", "is.born")):
             visit.page.get_by_label(label, exact=True).select_option(label=option)
             visit.answered(key)
         wanted = "years(customer.born) >= 25 && years(customer.born) < 35 && "
         wanted += f"customer.customer_type in [{quoted(MARKUP)}]"
-        expect(sent["trend"] == sent["changes"] == wanted, "the history is not filtered")
+        expect(sent["trend"] == wanted, "the history is not filtered")
         sound(visit, "overview-filtered")
         for view in ("tiers", "revenue", "portraits", "campaigns", "customers", "follow-up"):
             nav(visit, view)
@@ -159,7 +174,7 @@ def own_portraits_filter_carries_across_views(place: Place) -> None:
         expect(sent["customers"] == f'{wanted} && tier == "high_value"', f"a tier leads to {sent['customers']}")
         nav(visit, "rules")
         visit.page.locator(".tag-rules > summary").click()
-        go(visit, visit.page.locator(".tag-rules .text").last)
+        go(visit, visit.page.locator(".tag-rules .rule-head > a").last)
         expect(sent["customers"] == 'tagged("fan")', "a count of all customers leads to a filtered list")
 
 
@@ -167,18 +182,16 @@ def own_portraits_rules_in_words(place: Place) -> None:
     """The new expressions have words, and their numbers can be edited. Dates and strings stay whole."""
     with Visit(place) as visit:
         sent = declare(visit.page, PROVINCES)
-        visit.open("rules", ".tag-rules")
-        for control in visit.page.locator(".tag-rules > summary, .tag-rules .edit").all():
-            control.click()
+        visit.open("rules?edit=tier", ".tag-rules").page.click(".tag-rules > summary")
         words = " ".join(" ".join(visit.page.locator(".tag-rules .meaning").all_inner_texts()).split())
         for phrase in ("Sign-up date: present", "Sat or Sun", 'a " && (b', "Age", "on or after Jan 1, 2025", "Shoes"):
             expect(phrase in words, f"the rules lack {phrase!r}: {words}")
-        expect(not visit.page.locator(".tag-rules .meaning code").count(), f"a part has no words: {words}")
+        expect(not visit.page.locator(".tag-rules .meaning abbr").count(), f"a part has no words: {words}")
         values = [one.input_value() for one in visit.page.locator(".tag-rules li").last.locator("input").all()]
         expect(values == ["90", "7", "1"], f"the numbers are {values}")
         sound(visit, "rules-tags")
         nav(visit, "customers")
-        visit.page.get_by_text("Filter by a rule").click()
+        visit.filter().get_by_text("Filter by a rule").click()
         typed = 'customer.region ＝＝ “上海（浦东）” || customer.region == "Ａ"'
         visit.page.get_by_label("Rule", exact=True).fill(typed)
         visit.page.keyboard.press("Enter")
@@ -198,8 +211,8 @@ def own_portraits_of_one_customer(place: Place) -> None:
             visit.open("customers", "main tbody")
             sound(visit, f"customers-named-{language}")
             go(visit, visit.page.locator("tbody .person").first)
-            visit.page.locator(".portrait summary").click()
-            expect_text(visit, ".crumbs", "Ann <b>Lee</b>", place.somebody, "Fan")
+            visit.unfold().page.locator(".portrait summary").click()
+            expect_text(visit, ".who", "Ann <b>Lee</b>", place.somebody, "Fan")
             expect_text(visit, "main", "ann@example.com", *phrases)
             sound(visit, f"customer-portrait-{language}")
 
@@ -242,8 +255,7 @@ def own_portraits_filter_sorts_texts(place: Place) -> None:
     for language, regions, wanted in cases:
         with Visit(place, language) as visit:
             declare(visit.page, regions)
-            visit.open("overview").page.locator(".scope summary").click()
-            visit.page.wait_for_selector(".scope select")
+            visit.open("overview").filter().wait_for_selector("[id='is.region']")
             shown = visit.page.locator("[id='is.region'] option").all_inner_texts()[1:]
             expect(shown == wanted, f"the order in {language} is {shown}")
             ages = [number(x) for x in visit.page.locator("[id='is.born'] option").all_inner_texts()[1:]]
@@ -271,7 +283,7 @@ def see_the_excel_variant(place: Place) -> None:
     with Visit(place) as visit:
         link = visit.open("customers", "main tbody").page.locator("a[download]")
         expect("excel" not in str(link.get_attribute("href")), "the standard file is not the default")
-        visit.page.get_by_label("File format").select_option(label="Excel, decimal comma")
+        visit.more().get_by_label("File format").select_option(label="Excel, decimal comma")
         expect("excel=comma" in str(link.get_attribute("href")), "the choice is ignored")
         nav(visit, "follow-up")
         visit.page.reload()
@@ -281,7 +293,7 @@ def see_the_excel_variant(place: Place) -> None:
 def demo_portraits_lead_to_their_customers(place: Place) -> None:
     """Each kind of cell opens a list of as many customers as it shows."""
     with Visit(place) as visit:
-        visit.open("portraits?is.marketing=true&measure=customers", ".tiles")
+        visit.open("portraits?is.marketing=true&measure=customers", ".tiles").unfold()
         sound(visit, "portraits-demo")
         cells = (".tiles a", ".distribution .cover", ".dimension .cover", ".heat-table a", ".week a")
         for selector in cells:
@@ -299,21 +311,22 @@ def demo_portraits_lead_to_their_customers(place: Place) -> None:
             expect(abs(listed - shown) <= 2, f"{selector} shows {shown} customers, and its list has {listed}")
             visit.page.go_back()
             visit.answered("#/portraits")
+            visit.unfold()
 
 
 def demo_portraits_filter_reaches_the_export(place: Place) -> None:
     """A region that is chosen on the overview holds in every view, and in the file for Excel."""
     with Visit(place) as visit:
         visit.open("overview")
-        visit.page.get_by_text("Filter by attribute or tag").click()
+        visit.filter()
         region = visit.page.get_by_label("Region", exact=True).select_option(index=1)[0]
         visit.answered("is.region")
         visit.page.wait_for_selector(".card.trend")
         for view in ("tiers", "revenue", "follow-up", "portraits", "customers"):
             nav(visit, view)
-            expect_text(visit, ".scope .chip", "Region")
+            expect_text(visit, ".chip", "Region")
             sound(visit, f"{view}-demo-filtered")
-        visit.page.get_by_label("File format").select_option("comma")
+        visit.more().get_by_label("File format").select_option("comma")
         with visit.page.expect_download() as download:
             visit.page.locator("a[download]").click()
         with open(download.value.path(), encoding="utf-8-sig", newline="") as file:
@@ -325,12 +338,12 @@ def demo_portraits_of_a_customer_found_by_name(place: Place) -> None:
     """A name from the list finds its customer, whose page has the portrait. The rules have the preset's tags."""
     with Visit(place) as visit:
         visit.open("customers", "main tbody")
-        name = visit.text("tbody .person:has(+ small)")
+        name = visit.text("tbody .person:has(~ small)")
         visit.page.get_by_label("Search by name or customer ID").fill(name)
         visit.page.keyboard.press("Enter")
         visit.answered("q=")
         go(visit, visit.page.get_by_role("link", name=name, exact=True).first)
-        expect_text(visit, ".portrait", name, "Region", "Birth date", "Marketing consent")
+        expect_text(visit.unfold(), ".portrait", name, "Region", "Birth date", "Marketing consent")
         expect_text(visit, ".indices", "Spending power", "Activity", "Loyalty")
         expect_text(visit, ".preferences", "Category", "Product")
         sound(visit, "customer-demo")

@@ -40,10 +40,11 @@ def see_the_risk_of_the_first_follow_up(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("follow-up", "main tbody")
         visit.page.click(".about > summary")
-        expect_text(visit, ".about", "a high risk and a high spend come first")
-        risk = visit.text("tbody .m-d b")
+        expect_text(visit, ".about", "a high spend, and a high risk or a warning, come first")
+        risk = visit.text("tbody td.hide-s")
         visit.page.locator("tbody .person").first.click()
-        visit.page.wait_for_selector(".risk .forecast")
+        expect_text(visit, ".facts", risk)
+        visit.unfold().page.wait_for_selector(".risk .forecast")
         visit.page.wait_for_selector(".radar", state="attached")
         expect_text(visit, ".risk", f"days is {risk}", "reconstructed from known orders")
         visit.usable()
@@ -98,9 +99,9 @@ def own_ranks_decide_and_not_names(place: Place) -> None:
         visit.open("overview")
         expect_text(visit, ".figure:nth-child(2)", "Lost customers")
         visit.open("tiers", "main tbody")
-        rows = visit.page.locator(".rows tbody .rung").all_inner_texts()
+        rows = visit.page.locator(".rungs tbody .rung").all_inner_texts()
         expect(rows == ["Lost", "Ordinary", "High value", "Potential"], f"the order is {rows}")
-        grey = visit.page.locator(".rows tbody .rung:has(.rank-last)").all_inner_texts()
+        grey = visit.page.locator(".rungs tbody .rung:has(.rank-last)").all_inner_texts()
         expect(grey == ["High value"], f"{grey} are grey")
 
 
@@ -129,7 +130,7 @@ def own_a_pending_downgrade(place: Place) -> None:
     for language, wanted in phrases.items():
         with Visit(place, language) as visit:
             alter(visit, "customer", delay)
-            visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}", ".pending")
+            visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}").unfold()
             expect_text(visit, ".pending", *wanted)
             expect(visit.page.locator(".pending li").count() == 1, "the fallback is shown")
             visit.quiet()
@@ -144,7 +145,7 @@ def own_a_hold(place: Place) -> None:
 
     with Visit(place, "en-US") as visit:
         alter(visit, "customer", hold_customer)
-        visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}", ".held")
+        visit.open(f"customers/{urllib.parse.quote(place.somebody, safe='')}").unfold()
         expect_text(visit, "main", "holds back a downgrade until Mar 2, 2040")
         expect_text(visit, ".held", "Warning on hold: Slipping", "until Mar 5, 2040")
         visit.quiet()
@@ -165,12 +166,12 @@ def own_fitted_rules_in_words(place: Place) -> None:
             "Date: on or after Nov 15 and date: before Jan 2, 2027 and recency score: at least [4] points"
         ),
         "!fitted || recency >= 3 * horizon": (
-            "No churn model is in force or time since last order: at least [3] times the forecast period"
+            "No churn model is in force or no order for at least [3] times the forecast period"
         ),
         "churn_risk >= (1 + 2 * base_risk) / 4": (
-            "Churn risk: at least ([1] + [2] × the risk on the day of the last order) ÷ [4]"
+            "a custom condition (churn risk, risk on the day of the last order)"
         ),
-        "orders_total == 1 && recency > 1": "Total orders: [1] order and time since last order: more than [1] day",
+        "orders_total >= 1 && recency > 1": "At least [1] order in total and no order for over [1] day",
         "orders_total > mean(orders_total)": "Total orders: more than the mean of customers' total orders",
     }
     script = """async rule => {
@@ -191,8 +192,8 @@ def own_tiers_for_customers_without_an_order_may_be_empty(place: Place) -> None:
     cases = [("orders_total == 0", 0, False), (None, 0, False), (None, 50, True), ("orders_total > 90", 0, True)]
     script = """async ([expression, spend]) => {
         const { imbalance } = await import('/rules.js');
-        const rung = { expression, yearly_spend: spend, customers: 0 };
-        return imbalance(rung, 0, [rung, { customers: 100 }]) !== null;
+        const rung = { rung: 'lost', expression, yearly_spend: spend, customers: 0 };
+        return imbalance('tier', rung, 0, [rung, { customers: 100 }]) !== null;
     }"""
     with Visit(place) as visit:
         visit.open("rules")
@@ -202,12 +203,13 @@ def own_tiers_for_customers_without_an_order_may_be_empty(place: Place) -> None:
 
 
 def own_the_fit_and_unbalanced_tiers(place: Place) -> None:
-    """The Rules page has the fit's age, and a preview has revenue shares and warns of tiers that separate nobody."""
+    """The Rules page has the fit's date, and a preview has revenue shares and warns of tiers that separate nobody."""
     with Visit(place) as visit:
         visit.open("rules?" + urllib.parse.urlencode({"rung.tier.high_value": "orders_total >= 0"}), ".draft")
-        expect_text(visit, ".fit", "12 days ago", "display only", "provisional")
-        expect_text(visit, ".draft .stages li", "100% of revenue", "Nearly everyone")
-        expect_text(visit, ".draft .stages li:last-child", "0% of revenue", "Nearly empty")
-        expect(not visit.page.locator("section .rules .warning").count(), "a balanced tier has a warning")
+        visit.page.click(".stack > .about > summary")
+        expect_text(visit, ".stack > .about", "model was built on", "only for display", "still too short")
+        expect_text(visit, ".draft tbody tr", "→ 100%")
+        expect_text(visit, ".draft", "High value: nearly everyone", "Lost: only 0%")
+        expect(not visit.page.locator("section .rules ~ .warning").count(), "a balanced tier has a warning")
         visit.usable()
         visit.quiet()

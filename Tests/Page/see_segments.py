@@ -3,7 +3,8 @@
 import server
 from visit import Place, Visit, expect
 
-DRAWN = {"recipients": 40, "held_out": 10, "left_out": 7, "capped": 5, "sharing_inbox": 3, "reached": 37, "arms": []}
+DRAWN = {"recipients": 44, "held_out": 11, "left_out": 7, "reached": 37, "arms": []}
+DRAWN |= {"capped": 5, "capped_held_out": 1, "sharing_inbox": 3}
 NO_EDITS = {
     "settled": True, "revision": 0, "destinations": [{"name": "crm", "kind": "webhook"}], "objects": [],
     "overridden": [], "history": [], "declared": {"attributes": {}, "actions": []}}
@@ -14,13 +15,17 @@ def open_segment(visit: Visit, segment: dict[str, object], **session: object) ->
     """Lists the customers of the only segment."""
     visit.page.route("**/v1/session", lambda r: r.fulfill(json=server.who("bo", "") | {"segments": True} | session))
     visit.page.route("**/v1/segments", lambda r: r.fulfill(json={"segments": [segment]}))
-    visit.open(f"customers?segment={segment['name']}", ".segments")
+    # The stand-in cannot read every rule, so it lists all customers.
+    everybody = f"{visit.place.base}v1/customers"
+    visit.page.route("**/v1/customers?where=*", lambda r: r.fulfill(response=r.fetch(url=everybody)))
+    visit.open(f"customers?segment={segment['name']}")
 
 
 def allow_edits(visit: Visit, edits: dict[str, object], **counts: object) -> None:
     """Stands in for the edits, and for the preview of a campaign."""
     cap = {"times": 2, "days": 7}
-    preview = {"changes": [], "reach": [], "new_phase": [], "audience": [DRAWN | counts], "cap": cap}
+    changes = [{"kind": "playbook", "name": "Sale-1f"}]
+    preview = {"changes": changes, "reach": [], "new_phase": [], "audience": [DRAWN | counts], "cap": cap}
     visit.page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
     visit.page.route("**/v1/edits/preview", lambda route: route.fulfill(json=preview))
 
@@ -30,9 +35,9 @@ def own_segment_that_is_broken(place: Place) -> None:
     with Visit(place) as visit:
         with visit.page.expect_request("**/v1/customers?where=false*"):
             open_segment(visit, QUIET | {"where": 'club == "gold"', "problem": "unknown feature 'club'"})
-        expect("'club'" in visit.text(".segments .problem"), "nothing says what is wrong")
+        expect("'club'" in visit.text(".chips .problem"), "nothing says what is wrong")
         visit.page.route("**/v1/segments?id=7*", lambda r: r.fulfill(status=409, json={"parameter": "id"}))
-        visit.page.click("text=Edit segment")
+        visit.more().click("text=Edit segment")
         visit.page.click("dialog .primary")
         visit.page.wait_for_selector("dialog >> text=Someone has just changed")
         expect(visit.page.input_value("[name=value-0]") == 'club == "gold"', "the rule is lost")
@@ -42,8 +47,8 @@ def own_segment_with_many_conditions(place: Place) -> None:
     """Its sentence has one reading, and a phone shows the builder's buttons without scrolling."""
     with Visit(place, width=390) as visit:
         open_segment(visit, QUIET | {"where": 'tier in ["high_value", "potential"]' + " && spend_total >= 300" * 5})
-        expect("High value or Potential) and" in visit.text(".segments .in-words"), "the list has no parentheses")
-        visit.page.click("text=Edit segment")
+        expect("High value or Potential, and" in visit.text(".who .in-words"), "nothing ends the list")
+        visit.more().click("text=Edit segment")
         form, save = (visit.page.locator(each).bounding_box() for each in ("dialog", "dialog .primary"))
         expect(form and save and save["y"] + save["height"] <= form["y"] + form["height"], "Save is clipped")
 
@@ -52,9 +57,9 @@ def own_segment_of_a_viewer(place: Place) -> None:
     """A viewer can build and compare, but not save."""
     with Visit(place) as visit:
         open_segment(visit, QUIET, may=["look"])
-        buttons = visit.page.locator(".segments button").all_inner_texts()
-        expect(buttons == ["Compare with all", "New segment"], f"a viewer is offered {buttons}")
-        visit.page.click("text=New segment")
+        buttons = visit.more().locator(".who button").all_inner_texts()
+        expect(buttons == ["Compare with all"], f"a viewer is offered {buttons}")
+        visit.filter().click("text=New segment")
         expect(not visit.page.locator("#dialog-name").count(), "a viewer is asked for a name")
 
 
@@ -71,3 +76,26 @@ def own_segment_sent_without_a_confirmation(place: Place) -> None:
         for words in ("may have been sent", "has already started"):
             visit.page.click("text=Send now")
             visit.page.wait_for_selector(f"text={words}")
+
+
+def own_groups_can_be_told_apart(place: Place) -> None:
+    """Groups of one habit have different names, and each case of a saved group has its own line."""
+    draw = """sums => import('/groups.js').then(({ default: view }) => {
+      const groups = sums.map(
+        ([orders, recency, spend]) => ({ where: 'recency > 1', customers: 1, orders, recency, spend }));
+      return [...view.render({ method: 'kmeans', groups, revenue: 0 }).querySelectorAll('h2')].map(x => x.textContent);
+    })"""
+    rule = "recency > 9 && orders_total > 2 || recency > 50 && spend_total > 5"
+    with Visit(place) as visit:
+        open_segment(visit, QUIET | {"where": rule})
+        first, second = (case.bounding_box() for case in visit.page.locator(".aside .or").all())
+        expect(first and second and first["x"] == second["x"] and first["y"] < second["y"], "the cases run together")
+        visit.picture("saved-group")
+        for sums, endings in (
+            ([[1, 300, 50], [1, 400, 60]], ["last order about 300 days ago", "last order about 400 days ago"]),
+            ([[1, 200, 50], [1, 210, 600]], ["about ¥50 a year", "about ¥600 a year"]),
+            ([[1, 200, 50], [2, 200, 50]], ["Group 2", "Group 3"]),
+        ):
+            titles = [title.replace("\u00a0", " ") for title in visit.page.evaluate(draw, [[20, 5, 900], *sums])]
+            wanted = ["Frequent and recent", *(f"Occasional, quiet lately ({ending})" for ending in endings)]
+            expect(titles == wanted, f"the groups are {titles}")

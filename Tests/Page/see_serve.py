@@ -48,10 +48,10 @@ def own_serve_operations(place: Place) -> None:
             under_serve(visit)
             alter(visit, "operations", lambda answer: answer["delivery"].update(destinations=destinations))
             visit.open("operations", ".destination")
-            commands = visit.page.locator(".command code").all_inner_texts()
+            commands = visit.page.locator(".command code").all_text_contents()
             others = [command for command in commands if "rfmd-serve" not in command]
             expect(len(commands) > 8 and not others, f"these commands are for another installation: {others}")
-            titles = " ".join(visit.page.locator("main :is(h1, h2, th)").all_inner_texts())
+            titles = " ".join(visit.page.locator("main :is(h1, h2, th)").all_text_contents())
             expect(not FOREIGN.search(titles), f"the titles are {titles}")
             visit.picture(f"serve-operations-{language}")
             visit.fits()

@@ -33,3 +33,13 @@ def own_source_that_has_stopped(place: Place) -> None:
             visit.fits()
             visit.usable()
             visit.quiet()
+
+
+def own_source_of_a_shop_on_files(place: Place) -> None:
+    """No input has ever had an order, so Operations says how far the files reach."""
+    sources = SOURCES | {"alerts": [], "inputs": [INPUT | {"last_order": None, "refused": []}]}
+    with Visit(place) as visit:
+        alter(visit, "status", lambda answer: answer.update(orders_known_until=LATEST))
+        alter(visit, "operations", lambda answer: answer.update(sources=sources))
+        expect_text(visit.open("operations"), "main", "Imported files\tup to Mar 4, 2031")
+        visit.quiet()

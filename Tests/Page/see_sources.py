@@ -32,7 +32,7 @@ def check_source(visit: Visit) -> None:
             continue
         expect("Live" not in visit.text("#fresh"), f"{address} claims to be live")
         if source["kind"] == "demo":
-            expect_text(visit, ".source", "This is a demo", "simulated")
+            expect_text(visit, ".source", "Simulated demo shop")
             continue
         expect_text(visit, ".source", source["files"][0], "as of")
         if address == "operations":
@@ -54,7 +54,7 @@ def own_files(place: Place) -> None:
     with Visit(place, state="files") as visit:
         check_source(visit)
         year = str(TODAY.year - sources.YEARS)
-        for view, selectors in {"overview": ("#fresh", ".period-dates", ".feed time"), "customers": ("tbody",)}.items():
+        for view, selectors in {"overview": ("#fresh", ".period-dates"), "customers": ("tbody",)}.items():
             show(visit, view)
             for selector in selectors:
                 expect_text(visit, selector, year)
@@ -79,10 +79,11 @@ def own_files_show_their_reading(place: Place) -> None:
     """The notice links to the totals, the worked order and the columns, in the reader's language."""
     for language, width, unread, row in (("en-US", 1280, "Not read", "Row 2"), ("zh-CN", 390, "未读取", "第 2 行")):
         with Visit(place, language, width=width, state="files") as visit:
-            visit.open("overview").page.click(".source a")
+            visit.open("overview").page.click("a.source")
             visit.page.wait_for_selector(".reading")
-            expect_text(visit, "main", "EUR 12,345.60 + KWD 30.125", "in 12 rows", row, "5.00 × Qty 2", "= EUR 10.00")
-            expect_text(visit, ".reading tr:has-text('EUR 9,876.50')", "--amount Net")
+            expect_text(visit, "main", "€12,345.60 + KWD 30.125", row, "5.00 × Qty 2", "= €10.00")
+            expect_text(visit, ".reading .warning", "Net")
+            expect_text(visit, ".reading tr:has-text('€9,876.50')", "--amount Net")
             found = visit.page.locator(f".reading tr:has-text('{unread}') bdi").all_inner_texts()
             expect(found == ["Note <i>", "Net"], f"the unread columns are {found}")
             visit.picture(f"reading-{language}")
@@ -97,7 +98,7 @@ def own_the_demo(place: Place) -> None:
         check_source(visit)
         for view in ("overview", "operations"):
             show(visit, view)
-            expect_text(visit, ".alerts", "on purpose")
+            expect_text(visit, "main", "on purpose")
     with Visit(place) as visit:
         expect("on purpose" not in visit.open("overview").text(), "a real shop's faults are excused")
 
@@ -142,7 +143,7 @@ def own_a_reconstructed_past(place: Place) -> None:
         visit.page.locator(".about").evaluate("fold => { fold.open = true; }")
         expect_text(visit, ".about", "reconstructed from the orders")
         show(visit, addresses(place)[-1])
-        expect_text(visit, ".changes", "reconstructed from the orders")
+        expect_text(visit.unfold(), ".changes", "reconstructed from the orders")
         visit.quiet()
     with Visit(place) as visit:
         for address in ("overview", "tiers", addresses(place)[-1]):
@@ -162,18 +163,16 @@ def own_a_running_reconstruction(place: Place) -> None:
 
 
 def own_what_a_shop_lacks_is_hidden(place: Place) -> None:
-    """Clicks, empty tabs, an empty Alerts card and a sparkline of zeros appear only where there is data."""
+    """Clicks, empty tabs and an empty Alerts card appear only where there is data."""
 
     def calm(answer: Answer) -> None:
         answer["alerts"] = []
-        answer["kpis"][0]["series"] = [0] * 12
 
     optional = {
-        "overview": "h2:text-is('Alerts'), .figure:first-child .spark",
+        "overview": "h2:text-is('Alerts')",
         "follow-up": ".tab:has-text('Later')",
         "tiers": ".stages li:has-text('Visited')",
         "customers": "option[value=slipping]",
-        addresses(place)[-1]: ".fact:has-text('Clicks')",
     }
     for has_data in (True, False):
         with Visit(place) as visit:
@@ -188,17 +187,18 @@ def own_what_a_shop_lacks_is_hidden(place: Place) -> None:
 
 
 def own_changes_of_one_order_stand_together(place: Place) -> None:
-    """They share a row even if another customer's change lies between them."""
+    """The changes of one moment share a row."""
 
-    def interleave(answer: Answer) -> None:
+    def simultaneous(answer: Answer) -> None:
         same = {**answer["rows"][0], "warning": None, "from": None}
-        rows = (("ann", "tier", "potential"), ("bob", "tier", "potential"), ("ann", "lifecycle", "new"))
-        answer["rows"] = [{**same, "customer_id": name, "ladder": ladder, "to": to} for name, ladder, to in rows]
+        rows = (("tier", "potential"), ("lifecycle", "new"))
+        answer["rows"] = [{**same, "ladder": ladder, "to": to} for ladder, to in rows]
 
     with Visit(place) as visit:
-        alter(visit, "changes", interleave)
-        found = visit.open("overview").page.locator(".feed .person").all_inner_texts()
-        expect(found == ["ann", "bob"], f"the rows are {found}")
+        alter(visit, "changes", simultaneous)
+        page = visit.open(addresses(place)[-1]).page
+        found = [page.locator(each).count() for each in (".feed li", ".feed .happening")]
+        expect(found == [1, 2], f"the rows and changes are {found}")
 
 
 def own_an_imported_warning_keeps_its_date(place: Place) -> None:
@@ -217,7 +217,7 @@ def own_an_imported_warning_keeps_its_date(place: Place) -> None:
         with Visit(place) as visit:
             alter(visit, "customer", warn)
             alter(visit, "changes", lambda answer, flag=is_resolved: history(flag, answer))
-            text = visit.open(addresses(place)[-1]).text(".raised:has-text('Why this warning: Slipping')")
+            text = visit.open(addresses(place)[-1]).unfold().text(".raised:has-text('Why this warning: Slipping')")
             expect(since.lower() in text.lower(), f"the warning says {text!r}")
             visit.quiet()
 
@@ -239,14 +239,13 @@ def own_a_customer_without_a_rhythm(place: Place) -> None:
 
     with Visit(place) as visit:
         alter(visit, "customer", burst)
-        visit.open(addresses(place)[-1], ".stem circle")
+        visit.open(addresses(place)[-1]).unfold()
         visit.page.click(".about > summary")
-        expect_text(visit, ".facts", "orders on a single day", "not counting refunded orders")
-        expect_text(visit, "main", "refunded), and the projected tiers", "days is unlikely")
+        expect_text(visit, ".facts", "orders on a single day")
+        expect_text(visit, ".columns", "fully refunded, so the totals above leave")
+        expect_text(visit, "main", "days is unlikely")
         expect_text(visit, ".pending", "applies while it is 1")
         expect("Usually" not in visit.text(), "one day's orders are called usual")
-        labels = visit.page.locator("svg:has(.stem) text").all_text_contents()
-        expect(any(re.fullmatch(r"20\d\d", label) for label in labels), f"the axis has no year: {labels}")
         visit.quiet()
 
 
@@ -275,7 +274,6 @@ def own_ten_days_of_files(place: Place) -> None:
         visit.page.locator(".about summary").click()
         expect_text(visit, ".about", "Earlier orders are unknown")
         expect_text(visit, ".alerts", "between Dec 1 and Dec 10, 2010")
-        expect(not visit.page.locator(".spark").count(), "two values make a sparkline")
         expect("compared with" not in visit.text(".period-dates"), "an empty comparison is named")
         expect("No comparison" not in visit.text(".figure:has-text('Revenue at risk')"), "a comparison is promised")
         visit.quiet()

@@ -4,6 +4,7 @@ import functools
 import re
 import urllib.parse
 
+import server
 import sources
 from playwright.sync_api import Route
 from see_risks import Answer, alter, expect_text
@@ -39,9 +40,10 @@ ANSWERS = ["amount=Price", "quantity=Qty", "dates=dmy", "no-sales=a=<u>", "curre
 ANSWERS += ["table=a=b.csv=refunds,c.csv=none", "of-a-later-release=this"]
 RIVAL = {"formula": "Net", "options": "--amount Net", "total": "CNY 9876.50", "answers": ["amount=Net"]}
 REFUND = {"order_id": "1001", "customer_id": "17", "kind": "refund", "before": "50.00", "after": "20.00"}
+MOVED = REFUND | {"kind": "date", "before_time": "2025-03-01T09:00:00Z", "after_time": "2025-03-02T09:00:00Z"}
 COMPARISON = {
     "new": {"orders": 300, "amount": "8000.00"},
-    "changed": {"orders": 5, "amount": "-120.50", "examples": [REFUND]},
+    "changed": {"orders": 5, "amount": "-120.50", "examples": [REFUND, MOVED]},
     "known": {"orders": 107, "amount": "2114.50"},
     "is_announced": True, "known_until": "2025-03-02T12:00:00Z", "has_gap": False,
 }
@@ -110,7 +112,7 @@ def look(visit: Visit, name: str) -> None:
 
 def whole_upload(language: str, theme: str, width: int, words: list[str], place: Place) -> None:
     """From an empty shop through questions and a rival amount to the confirmation, with the keyboard."""
-    asked, announced, saved = words
+    asked, announced, saved, doubt = words
     with Visit(place, language, theme, width, "empty") as visit:
         page, uploads = visit.page, Uploads(visit)
         look(visit.open("overview"), "empty")
@@ -135,9 +137,11 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
         page.press("main form .primary", "Enter")
         uploads.finish(".comparison", state="ready", result=RESULT)
         expect(uploads.current["answers"] == ANSWERS, f"the answers are {uploads.current['answers']}")
-        expect_text(visit, ".comparison", "300", "¥8,000", "-¥120.50", "107", "1001", announced)
-        expect_text(visit, "main", "412", "280", "37", "CNY 10,234.50", "CNY 9,876.50", "in 12 rows")
-        expect(page.locator(".upload .strip.warned:has-text('30')").count() == 1, "the old files raise no notice")
+        expect_text(visit, ".comparison", "300", "107", "1001", announced)
+        expect_text(visit, "main", "412", "280", "37", "¥10,234.50", "¥9,876.50", "Net" + doubt)
+        expect("--amount" not in visit.text(".reading"), "a manager is told to pass an option")
+        expect(visit.text(".comparison tbody tr:last-child").count("2025") == 2, "a changed date shows no dates")
+        expect(page.locator(".upload > .strip.warned:has-text('30')").count() == 1, "the old files raise no notice")
         look(visit, "ready")
         page.press(".about summary", "Enter")
         expect(page.locator(".report pre").text_content() == sources.REPORT, "the report is not as it came")
@@ -157,9 +161,10 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
 
 own_uploads = {
     "own_upload_in_english": functools.partial(
-        whole_upload, "en-US", "light", 1280, ["week <b>12.csv has the amount?", "will be announced", "are saved"]),
+        whole_upload, "en-US", "light", 1280, ["week <b>12.csv has the amount?", "will be announced", "are saved",
+         '" may be what']),
     "own_upload_in_chinese": functools.partial(
-        whole_upload, "zh-CN", "dark", 390, ["week <b>12.csv 里哪一列是金额", "照常通知", "订单已保存"]),
+        whole_upload, "zh-CN", "dark", 390, ["week <b>12.csv 里哪一列是金额", "照常通知", "订单已保存", "”可能才是"]),
 }
 
 
@@ -195,7 +200,7 @@ def own_upload_refusals(place: Place) -> None:
     """A dropped file that is too large, a format that rfmd cannot read, and a user who is no manager."""
     with Visit(place) as visit:
         uploads = Uploads(visit)
-        visit.open("overview").page.click("main a:has-text('Upload orders')")
+        visit.open("overview").page.click("[data-view=upload]:visible")
         uploads.refusals["uploads"] = (413, {"code": "too_large"})
         dropped = visit.page.evaluate_handle(
             "() => { const data = new DataTransfer(); data.items.add(new File(['x'], 'a.parquet')); return data; }")
@@ -222,7 +227,7 @@ def own_upload_notices_on_overview(place: Place) -> None:
             Uploads(visit).latest = [EARLIER | {"doubts_amount": is_stale}]
             known = {"orders_known_until": "2025-03-08T17:00:00Z", "orders_are_stale": is_stale}
             alter(visit, "(overview|status)", lambda answer, known=known: answer.update(known))
-            visit.open("overview", ".known a[href='#/upload']")
+            visit.open("overview", ".primary[href='#/upload']")
             for selector in (".known", "#fresh"):
                 expect_text(visit, selector, day)
             expect(visit.page.locator(".known.warned, .doubt").count() == 2 * is_stale, "the warnings are wrong")
@@ -235,3 +240,12 @@ def own_upload_notices_on_overview(place: Place) -> None:
         alter(visit, "session", lambda answer: answer["source"]["reading"].update(doubts_amount=True))
         expect_text(visit.open("overview"), ".doubt", "The amounts may be wrong", "Check how the data was read")
         expect(not visit.page.locator(".known").count(), "explored files wait for an upload")
+
+
+def own_upload_doubts_are_known_by_their_wording(_: Place) -> None:
+    """The page translates a doubt only while the import still words it as the page expects."""
+    patterns = (server.PAGE / "source.js").read_text().partition("const DOUBTS = {")[2].partition("};")[0]
+    sources = "".join(path.read_text() for path in (server.PAGE.parent / "Ingest/Import").rglob("*.swift"))
+    phrases = re.findall(r"\w+(?:,? \w+)+", patterns)
+    missing = [phrase for phrase in phrases if phrase not in sources]
+    expect(len(phrases) > 7 and not missing, f"the import never says {missing}")

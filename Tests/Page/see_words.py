@@ -7,6 +7,7 @@ from customers import LADDERS
 from playwright.sync_api import Route
 from rules import DAY
 from see_risks import Answer, alter, condition, expect_text
+from see_rules import open_editor
 from visit import Place, Visit, expect
 
 READ = (
@@ -49,7 +50,7 @@ def own_typed_numbers_in_the_builder_and_in_rules(place: Place) -> None:
     with Visit(place) as visit:
         alter(visit, "names", lambda names: names.update(currency="EUR"))
         page = visit.open("customers", "main tbody").page
-        page.click("text=New segment")
+        visit.filter().click("text=New segment")
         for field, text, words in (
             ("recency", "3 months", "No order for at least 90 days"),
             ("spend_total", "59,90 €", "Total spend is at least €59.90"),
@@ -58,8 +59,7 @@ def own_typed_numbers_in_the_builder_and_in_rules(place: Place) -> None:
             page.select_option("#field-0", field)
             page.fill("[name=value-0]", text)
             expect_text(visit, ".matches[aria-busy=false]", words)
-        visit.open("rules", ".rules").page.locator(".rules .edit").first.click()
-        fields, source = page.locator(".rules input:visible"), page.locator("textarea").first
+        fields, source = open_editor(visit.open("rules", ".rules")), page.locator("textarea").first
         fields.nth(0).fill("6 months")
         fields.nth(3).fill("59,90")
         wanted = "orders(180d) >= 5 && average_order(90d) >= 59.9"
@@ -79,20 +79,34 @@ def preset_rules() -> list[str]:
 # The rules of the playbook templates' tags.
 TAG_RULES = ["anniversary(customer.born, 7d)", 'tier == "high_value" && !(spend(365d) * 1.25 > 500)']
 SENTENCES = "rules => import('/meaning.js').then(({ inWords }) => rules.map(rule => inWords(rule, true).textContent))"
+# Rules that an engineer might write, most of which have no sentence.
+FORMULAS = [
+    "(idle + 1d) * 2 > 60d", "spend(30d) / spend(365d) > 0.25 || p_alive * expected_spend < 5", "spend_total < -5",
+    "since_order > 0.5 * usual_gap + 3d * 2", "orders(30d) > orders(90d)", '!(orders(365d, coupon == "x") > 0)']
+ALGEBRA = re.compile(r"[×÷*+_=<>!&|]|\D/|[a-z]\(|\dd\b| plus |再加")
+EDITORS = """rules => import('/meaning.js').then(({ meaning }) => rules.map(rule => {
+  const line = document.createElement('p');
+  line.append(...meaning(rule, () => '7', { isInForce: true }).flat(Infinity).filter(Boolean));
+  return line.textContent;
+}))"""
 
 
 def own_no_preset_reads_as_algebra(place: Place) -> None:
-    """No sentence has an operator or a name of the rule language, with a model or without one."""
+    """No sentence or editor has an operator or a name of the rule language, and no preset has a part without words.
+
+    The demo, `rfmd init` and `rfmd explore` all take their rules from the presets."""
     rules = preset_rules() + TAG_RULES
     expect(len(rules) > 55, f"only {len(rules)} rules were found")
     statistics = set(re.findall(r"(?:percentile|mean)\(\w+(?:\(\w+\))?[^)]*\)", " ".join(rules)))
     declared = {"attributes": [{"name": name, "type": "date"} for name in ("born", "joined")], "dimensions": ["coupon"]}
-    for language, value in (("en-US", 45), ("en-US", None), ("zh-CN", 45)):
+    for language, value in (("en-US", 45), ("en-US", None), ("zh-CN", 45), ("zh-CN", None)):
         with Visit(place, language) as visit:
             fitted = dict.fromkeys([*statistics, "horizon"], value)
             alter(visit, "names", lambda names, fitted=fitted: names.update(declared, fitted=fitted))
-            sentences = visit.open("rules").page.evaluate(SENTENCES, rules)
-            algebra = [text for text in sentences if re.search(r"[×÷*+_=<>!&|]|\w\(|\dd\b| plus |再加", text)]
+            page = visit.open("rules").page
+            presets, own = (page.evaluate(SENTENCES, each) + page.evaluate(EDITORS, each) for each in (rules, FORMULAS))
+            algebra = [text for text in presets + own if ALGEBRA.search(text)]
+            algebra += [text for text in presets if re.search("custom condition|自定义", text)]
             expect(not algebra, f"these read as algebra: {algebra}")
             visit.quiet()
 
@@ -101,7 +115,7 @@ def own_plain_sentences_keep_the_rules_numbers(place: Place) -> None:
     """The numbers are worked out by hand."""
     cases = {
         "since_order > 3 * usual_gap + 14d": (
-            "Late by their own rhythm (for a monthly buyer, over 104 days without an order)"),
+            "Later than usual for them (for a monthly buyer, over 104 days without an order)"),
         "since_order > 2 * percentile(typical_gap, 90) + 7d": "No order for over 69 days",
         "!(usual_gap >= 1d)": "Has ordered on one day at most",
         "f_score + m_score >= 8": "Frequency score and spend score add up to at least 8",
@@ -118,7 +132,7 @@ def own_plain_sentences_keep_the_rules_numbers(place: Place) -> None:
 
 
 def own_a_tier_says_what_else_decides(place: Place) -> None:
-    """Earlier rules, the margin, the hold and the grace period are in the open, before a draft and in its preview."""
+    """Earlier rules, the margin, the hold and the grace period are stated, before a draft and in its preview."""
     kept = {"by_margin": 300, "by_hold": 1, "by_grace": 182, "grace_until": "2012-01-08T04:00:00Z"}
 
     def delay(rules: Answer) -> None:
@@ -133,12 +147,15 @@ def own_a_tier_says_what_else_decides(place: Place) -> None:
         alter(visit, "rules", delay)
         alter(visit, "rules/preview", delay_preview)
         expect_text(
-            visit.open("rules?rung.tier.high_value=orders(90d)>=9", ".draft"), ".rules > li:nth-child(2)",
-            "Under 70 days since the last order unless they qualify for High value",
-            "483 are still here without qualifying: 300 who are at most 25% past a threshold;",
+            visit.open("rules", ".rules"), ".rules > li:nth-child(2)",
+            "Under 70 days since the last order, unless they qualify for High value", "including 483 kept for now")
+        expect_text(visit, ".kept", "grace period of 30 days", "182 downgrades are pending", "their tier: 300 today")
+        visit.page.click(".about > summary")
+        expect_text(
+            visit, ".about", "Kept in Potential without qualifying: 300 who are at most 25% past a threshold;",
             "1 for up to 14 days", "182 in a grace period of 30 days that ends by Jan 8, 2012")
-        expect_text(visit, ".rules + .kept", "182 downgrades are pending, the last until Jan 8, 2012")
-        expect_text(visit, ".draft", "300 who are at most 20% short", "92 downgrades would be pending until Jan 29")
+        visit.open("rules?rung.tier.high_value=orders(90d)>=9", ".draft").page.click(".draft summary")
+        expect_text(visit, ".draft", "300 who are at most 20% short", "92 customers would move down by Jan 29")
         visit.quiet()
 
 
@@ -176,7 +193,7 @@ def own_a_customer_has_one_warning_and_is_lost_once(place: Place) -> None:
         row = visit.open("customers", "main tbody").text("tbody tr")
         expect(row.count("Lost") == 1 and "Overdue" in row and "Slipping" not in row, f"the list shows {row!r}")
         visit.page.locator("tbody .person").first.click()
-        visit.page.wait_for_selector(".facts")
+        visit.unfold()
         text = str(visit.page.text_content("main"))
         expect("Overdue" in text and not re.search("Slipping|Lifecycle", text), f"the customer's page shows {text!r}")
         visit.quiet()
@@ -188,34 +205,70 @@ def own_jargon_is_gone(place: Place) -> None:
       const [{ portraitCards }, { changes }] = await Promise.all([import('/portrait.js'), import('/changes.js')]),
         portrait = { indices: { spending_power: 0, activity: 0, loyalty: 0 }, hours: [] },
         row = { at: '2025-01-01', ladder: 'tier', from: 'potential', to: 'lost', cause: { kind: 'deadline' } };
-      return portraitCards({ portrait }).textContent + changes({ rows: [row] }, row.at, { isOne: true }).textContent;
+      return portraitCards({ portrait }).at(-1).textContent + changes({ rows: [row] }, row.at).textContent;
     }"""
     with Visit(place) as visit:
         text = visit.open("rules").page.evaluate(draw)
         expect("0%" not in text and "least often" in text and "no new order" in text, f"the page says {text!r}")
 
 
-def own_a_manager_splits_a_tier(place: Place) -> None:
-    """The form makes the draft, and the review says what becomes of the top tier. templates.mjs runs such drafts."""
+def allow_ladder_edits(visit: Visit) -> list[Answer]:
+    """Makes the visitor a manager. Returns the rungs that the edits list, and previews a draft as its first change."""
     rungs = [{"name": name, **({"when": rule} if rule else {})} for name, _, rule in LADDERS["tier"]]
     ladder = {"kind": "ladder", "name": "tier", "definition": {"name": "tier", "rungs": rungs}}
-    edits = {"revision": 0, "settled": True, "objects": [ladder], "overridden": [], "history": [], "presets": []}
+    edits = {"revision": 0, "settled": True, "objects": [ladder], "overridden": [], "history": []}
+    manager = server.who("bo", "") | {"editing": True, "can_manage": True}
 
     def preview(route: Route) -> None:
-        drafted = route.request.post_data_json["changes"][0]["definition"]
+        drafted = route.request.post_data_json.get("changes", [ladder])[0]["definition"]
         change = {**ladder, "before": ladder["definition"], "after": drafted}
         route.fulfill(json={"changes": [change], "moves": [], "moved": 0, "events": [], "holdout_seen_by": []})
 
+    visit.page.route("**/v1/session", lambda route: route.fulfill(json=manager))
+    visit.page.route("**/v1/edits", lambda route: route.fulfill(json=edits | {"presets": ["adaptive", "metal"]}))
+    visit.page.route("**/v1/edits/preview", preview)
+    return rungs
+
+
+def own_a_dialog_steps_forward_and_back(place: Place) -> None:
+    """Back and Escape return to the form as it was filled in, with the focus. The last step closes the whole dialog."""
+    with Visit(place) as visit:
+        page = visit.page
+        allow_ladder_edits(visit)
+        visit.open("rules?edit=tier", ".rules")
+        for opener, control, value in (("Rename", "#dialog-en", "Gold"), ("Use a preset", "#dialog-preset", "metal")):
+            if opener != "Rename":
+                page.click(".draft-bar >> text=Cancel")
+                visit.more()
+            page.get_by_role("button", name=opener).first.click()
+            (page.fill if opener == "Rename" else page.select_option)(control, value)
+            for go_back in (lambda: page.click("dialog >> text=Back"), lambda: page.keyboard.press("Escape")):
+                page.press("dialog .primary", "Enter")
+                page.wait_for_selector(".review:focus")
+                expect(page.locator("dialog form").count() == 1, "the first step is still shown")
+                go_back()
+                page.wait_for_selector("dialog form:not(.busy) .primary:focus")
+                expect(page.input_value(control) == value, f"{opener} has forgotten {value}")
+            page.click("dialog .primary")
+            page.wait_for_selector(".review")
+            visit.usable()
+            with page.expect_request(lambda request, value=value: value in str(request.post_data)):
+                page.click("dialog .primary")
+            page.wait_for_selector("dialog", state="detached")
+        visit.quiet()
+
+
+def own_a_manager_splits_a_tier(place: Place) -> None:
+    """The form makes the draft, and the review says what becomes of the top tier. templates.mjs runs such drafts."""
     with Visit(place, width=390) as visit:
-        page, manager = visit.page, server.who("bo", "") | {"editing": True, "can_manage": True}
-        page.route("**/v1/session", lambda route: route.fulfill(json=manager))
-        page.route("**/v1/edits", lambda route: route.fulfill(json=edits))
-        page.route("**/v1/edits/preview", preview)
+        page, rungs = visit.page, allow_ladder_edits(visit)
         rungs.insert(0, {"name": "not_in_force_yet", "when": "false"})
-        expect("Add or split" not in visit.open("rules", ".rules").text(), "a changing ladder can be split")
+        visit.open("rules", ".rules")
+        expect("Add or split" not in str(page.text_content("main")), "a changing ladder can be split")
         del rungs[0]
         page.reload()
-        page.click("text=Add or split a tier…")
+        visit.more().click("text=Add or split a tier…")
+        expect("above Lost" not in str(page.text_content("#dialog-place")), "a tier can be added that only demotes")
         page.fill("#dialog-name", "Potential")
         page.select_option("#field-0", "spend_total")
         with page.expect_request(re.compile(r"/v1/count.*10000.*average_order")):
@@ -226,7 +279,34 @@ def own_a_manager_splits_a_tier(place: Place) -> None:
         visit.usable()
         page.click("dialog .primary")
         expect_text(visit, ".review", "贵宾 <b> becomes the top tier", "and total spend is at least ¥10,000")
-        expect(page.locator(".review dt").all_inner_texts() == ["贵宾 <b> · Condition"], "other tiers seem to change")
-        expect(page.locator("dialog:visible").count() == 1, "a dialog shows behind the review")
+        expect(page.locator(".review dt").all_inner_texts() == ["贵宾 <b>"], "other tiers seem to change")
+        expect(page.locator("dialog").count() == 1, "a dialog is behind the review")
+        page.click("dialog >> text=Back")
+        expect(page.input_value("[name=value-0]") == "1万", "the conditions are lost")
         # The stand-in cannot count by a rule with `true` in it.
         visit.quiet(isRefused=True)
+
+
+def own_two_ladders_are_told_apart(place: Place) -> None:
+    """A preview heads each ladder's moves and says which updates wait. Two triggers of one name differ."""
+    moves = [
+        {"ladder": "tier", "from": "ordinary", "to": "lost", "customers": 7, "effective_at": "2040-03-04T04:00:00Z"},
+        {"ladder": "lifecycle", "from": "dormant", "to": "churned", "customers": 7, "effective_at": None},
+    ]
+    events = [{"destination": "crm", "count": 12}]
+    preview = {"changes": [], "moves": moves, "moved": 7, "customers": 90, "events": events}
+    stage = {"rule": 'tier == "lost"', "display_labels": {"en": "Lost"}}
+    with Visit(place) as visit:
+        alter(visit, "names", lambda names: names["ladders"][1]["rungs"][-1].update(stage))
+        page = visit.open("rules").page
+        page.route("**/v1/edits/preview", lambda route: route.fulfill(json=preview))
+        page.evaluate("import('/edits.js').then(({ review }) => { review({}, { title: 'Review' }); })")
+        expect_text(visit, ".review .warning", "12 updates in all", "7 downgrades would wait", "Mar 4")
+        rows = [row.split()[0] for row in page.locator(".moves li").all_inner_texts()]
+        expect(rows == ["Tier", "Ordinary", "Lifecycle", "Dormant"], f"the rows begin with {rows}")
+        visit.picture("two-ladders")
+        words = page.evaluate(
+            "moves => import('/audience.js').then(x => moves.map(({ ladder, to }) => x.triggered({ ladder, to })))",
+            moves)
+        wanted = ['A customer reaches "Lost"', 'A customer reaches "Lost" (Lifecycle)']
+        expect(words == wanted, f"the triggers are {words}")

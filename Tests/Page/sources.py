@@ -13,7 +13,7 @@ REPORT = "Read 4,212 orders of 571 customers.\n\n  135 rows name no customer: <i
 COLUMNS = {"Buyer": ["customer"], "Note <i>": [], "Price": ["amount"], "Qty": ["quantity"], "Net": []}
 READING = {
     "total": "EUR 12345.60 + KWD 30.125",
-    "warnings": ["'Net' is below the amount in 12 rows"],
+    "warnings": ["'Net' looks like 'Total' after a discount. If so, pass --amount Net."],
     "rivals": [
         {"formula": "Net", "options": "--amount Net", "total": "EUR 9876.50"},
         {"formula": "Net × Qty", "options": "--amount Net --quantity Qty", "total": None},

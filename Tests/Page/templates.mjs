@@ -185,12 +185,20 @@ for (const place of ['better', 'above'])
 for (const [place, other, when, moves] of [
   ['worse', 'lost', 'recency >= 300', ['member', 'gold', 'member', 'lost', 'extra']],
   ['better', 'member', 'recency >= 5', ['member', 'extra', 'gold', 'extra', 'lost']],
-  ['above', 'lost', 'recency >= 30', ['member', 'gold', 'extra', 'lost']],
+  ['above', 'member', 'recency >= 5', ['member', 'extra', 'gold', 'extra', 'lost']],
 ])
   test(`a rung that is added as "${place}" to ${other} takes nobody from the others`, async () => {
     const events = await replayWithRung([plain], { place, other, when }, { c: [orders(0, 10)] });
     assert.deepEqual(valuesOf(events, 'tier.changed', 'to'), moves);
   });
+
+test('a rung that is checked first is out of the reach of an added one', async () => {
+  const { outOfReach } = await load('tier-edits.js'),
+    [lost, gold, member] = plain.definition.rungs,
+    kept = rungs => ['gold', 'member', 'lost'].map(other => outOfReach({ rungs }, ranked, other));
+  assert.deepEqual(kept([lost, gold, member]), [['lost'], ['lost'], ['lost']]);
+  assert.deepEqual(kept([gold, lost, member]), [[], [], ['lost']]);
+});
 
 test('both parts of a lost rung are lost, and the ranks have no gap', async () => {
   const { rungEdits } = await load('tier-edits.js'),

@@ -9,6 +9,9 @@ import axe_playwright_python
 from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Dialog, Page
 
 AXE = (pathlib.Path(str(axe_playwright_python.__file__)).parent / "axe.min.js").read_text()
+# Makes every test that ends with `quiet` fail if a dialog ever opens on another.
+ONE_DIALOG = """new MutationObserver(() => document.querySelectorAll('dialog').length > 1 && console.error('two dialogs'))
+  .observe(document, { childList: true, subtree: true })"""
 
 
 class Place(typing.NamedTuple):
@@ -51,6 +54,7 @@ class Visit:
         )
         self.page: Page = self.context.new_page()
         self.page.set_default_timeout(15000)
+        self.page.add_init_script(ONE_DIALOG)
         self.page.on("console", self.hear)
         self.page.on("pageerror", lambda error: self.said.append(str(error)))
         self.page.on("dialog", self.refuse)
@@ -78,6 +82,32 @@ class Visit:
         """Goes to a view, and waits for what it shows."""
         self.page.goto(f"{self.enter}#/{address}")
         self.page.wait_for_selector(isReady)
+        return self
+
+    def menu(self, button: str) -> Page:
+        """Opens the menu of a button, unless it is open."""
+        if not self.page.locator(button).evaluate("button => button.parentNode.open"):
+            self.page.click(button)
+        return self.page
+
+    def filter(self) -> Page:
+        """Opens the top bar's filter."""
+        return self.menu("#filter")
+
+    def more(self) -> Page:
+        """Opens the menu beside the view's main action."""
+        return self.menu(".who .menu > summary")
+
+    def period(self, name: str) -> None:
+        """Chooses a period in the top bar."""
+        self.menu("#period").get_by_role("link", name=name, exact=True).click()
+
+    def unfold(self) -> "Visit":
+        """Opens the folded sections of a view."""
+        self.page.wait_for_selector(".sections")
+        for section in self.page.locator(".sections > details > summary").all():
+            if not section.evaluate("summary => summary.parentNode.open"):
+                section.click()
         return self
 
     def state(self, name: str) -> None:
@@ -128,6 +158,8 @@ class Visit:
     def usable(self) -> None:
         """For everybody: what axe finds. The rows of a list are alike, so it looks at the first."""
         self.page.evaluate(AXE)
+        # A slow refresh dims the view, which would count as a lack of contrast.
+        self.page.wait_for_selector("main.busy", state="detached")
         found = self.page.evaluate(
             "axe.run({ exclude: ['tbody tr:nth-child(n + 8)'] }, { resultTypes: ['violations'], preload: false }).then("
             "x => x.violations.map(v => `${v.id}: ${v.nodes.slice(0, 3).map(n => n.html).join(' ')}`))"

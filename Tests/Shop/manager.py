@@ -1,9 +1,10 @@
 """What a manager does in the cockpit's page. Controls are found by their words, in either language."""
 
 import json
+import re
 
 from page import ROOT
-from playwright.sync_api import Locator, expect
+from playwright.sync_api import Locator
 from processes import TIMEOUT
 from visit import Place, Visit
 
@@ -14,14 +15,15 @@ class Manager(Visit):
         self.language = language
         self.catalog = json.loads((ROOT / f"Sources/Page/{language}.json").read_text())
         self.page.set_default_timeout(TIMEOUT * 1000)
-        self.dialogs = self.page.locator("dialog[open]")
-        self.dialog, self.main = self.dialogs.last, self.page.locator("main")
+        self.dialog, self.main = self.page.locator("dialog"), self.page.locator("main")
         self.page.goto(place.url)
         self.page.wait_for_selector("main h1")
 
     def words(self, key: str, **values: object) -> str:
         text = self.catalog[key]
-        return (text if isinstance(text, str) else text["other"]).format(**values)
+        filled = (text if isinstance(text, str) else text["other"]).format(**values)
+        # The page has no space between two Chinese words.
+        return re.sub(r"(?<=[\u3400-\u9fff]) (?=[\u3400-\u9fff])", "", filled)
 
     def go(self, view: str) -> None:
         """Passes through another view, so that this one is loaded afresh."""
@@ -46,17 +48,23 @@ class Manager(Visit):
     def confirm(self) -> None:
         self.dialog.locator(".primary").click()
         self.page.wait_for_selector("body:not(:has(dialog)), dialog .problem:not(:empty)")
-        assert not self.dialogs.count(), self.dialog.inner_text()
+        assert not self.dialog.count(), self.dialog.inner_text()
 
-    def cancel(self) -> None:
-        count = self.dialogs.count()
-        self.button("cancel", self.dialog).click()
-        expect(self.page.locator("dialog")).to_have_count(count - 1)
+    def offered(self, key: str, within: Locator, role: str = "button", **values: object) -> Locator:
+        """Returns a control that may be in a closed menu or card, after opening that."""
+        control = within.get_by_role(role, name=self.words(key, **values), include_hidden=True).first
+        self.reveal(control)
+        return control
+
+    def reveal(self, control: Locator) -> None:
+        control.wait_for(state="attached")
+        for summary in control.locator("xpath=ancestor::details[not(@open)]/summary").all():
+            summary.click()
 
     def draft_threshold(self, amount: int) -> None:
         self.go("rules")
-        self.button("rules.edit", self.main.locator(".rules").first).click()
-        self.main.locator(".rules input:visible").fill(str(amount))
+        self.main.get_by_role("link", name=self.words("rules.edit")).click()
+        self.main.locator(".rules input").first.fill(str(amount))
         self.button("edit.apply").wait_for()
 
     def card(self, name: str) -> Locator:
@@ -69,12 +77,13 @@ class Manager(Visit):
         self.fill_form(**values)
 
     def change_form(self, campaign: str, **values: str) -> None:
-        self.card(campaign).get_by_role("link", name=self.words("playbook.change")).click()
+        self.offered("playbook.change", self.card(campaign), "link").click()
         self.fill_form(**values)
 
     def fill_form(self, **values: str) -> None:
         for name, value in values.items():
             control = self.main.locator(f".compose [name='{name}']")
+            self.reveal(control)
             if control.evaluate("control => control.tagName") == "SELECT":
                 control.select_option(value=value)
             else:
@@ -88,5 +97,5 @@ class Manager(Visit):
 
     def submit_form(self) -> None:
         self.main.locator(".outcome .primary").click()
-        self.page.wait_for_selector(".launch, .outcome .problem:not(:empty)")
-        assert self.main.locator(".launch").count(), self.text(".outcome .problem")
+        self.page.wait_for_selector("#launch, .outcome .problem:not(:empty)")
+        assert self.main.locator("#launch").count(), self.text(".outcome .problem")

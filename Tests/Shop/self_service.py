@@ -23,7 +23,7 @@ def expect_top_tier(user: Manager, customers: int) -> None:
 
 
 def undo(shop: ManagedShop, user: Manager, moves_many: bool = False) -> None:
-    user.preview(user.button("edit.undo", n=json.loads(shop.cockpit("/v1/edits"))["revision"]))
+    user.preview(user.offered("edit.undo", user.main, n=json.loads(shop.cockpit("/v1/edits"))["revision"]))
     if moves_many:
         user.dialog.get_by_role("checkbox").check()
     user.confirm()
@@ -62,7 +62,7 @@ def change_threshold(shop: ManagedShop, user: Manager, rival: Manager, amount: i
 
 
 def rename_tier(shop: ManagedShop, user: Manager) -> None:
-    user.go("rules")
+    user.go("rules?edit=tier")
     user.button("edit.rename").click()
     user.dialog.get_by_label("English").fill(HOSTILE)
     user.preview(user.button("edit.next", user.dialog))
@@ -100,13 +100,13 @@ def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
     for user in users:
         user.go("rules")
         expect(user.button("edit.overridden.discard")).to_have_count(0)
-        user.button("edit.undo", n=json.loads(shop.cockpit("/v1/edits"))["revision"]).click()
+        user.offered("edit.undo", user.main, n=json.loads(shop.cockpit("/v1/edits"))["revision"]).click()
         expect(user.page.locator("#note")).to_contain_text(user.words("refusal.file"))
     change_threshold_in_file(1001, 1000)
     assert shop.agreed_rules() != edited
     undo(shop, users[0])
     assert shop.agreed_rules() == edited
-    expect(users[0].main.locator("header .warning")).to_have_count(0)
+    expect(users[0].main.locator(".stack > .warning")).to_have_count(0)
 
 
 def discard_left_out(shop: ManagedShop, users: list[Manager]) -> None:
@@ -135,7 +135,7 @@ def preview_templates(user: Manager) -> None:
 def try_preset(shop: ManagedShop, user: Manager) -> None:
     """Every template compiles under the fitted rules too."""
     user.go("rules")
-    user.button("edit.preset").click()
+    user.offered("edit.preset", user.main).click()
     user.dialog.get_by_role("combobox").select_option("adaptive")
     user.preview(user.button("edit.next", user.dialog))
     user.picture("preset")
@@ -167,7 +167,7 @@ def send_campaign(shop: ManagedShop, user: Manager, name: str, victim: str) -> t
     """Saves a segment and sends to it while a daemon dies. Returns the campaign's playbook and its recipients."""
     members = {customer for customer, spend in BUYERS.items() if spend >= 600}
     user.go("customers")
-    user.button("segment.new").click()
+    user.button("segment.new", user.filter().locator("#bar")).click()
     user.dialog.locator("#field-0").select_option("spend_total")
     user.dialog.locator("[name=value-0]").fill("600")
     expect(user.dialog.locator(".matches b")).to_have_text(user.words("scope.count", n=len(members)))
@@ -221,9 +221,9 @@ def pause_and_resume(shop: ManagedShop, manager: Manager, editor: Manager, viewe
         expect(user.button("rules.copy")).to_be_visible()
         expect(user.button("edit.apply")).to_have_count(0)
         user.go("campaigns")
-        expect(user.main.locator(".launch")).to_have_count(0)
-    expect(viewer.button("playbook.pause")).to_have_count(0)
-    editor.button("playbook.pause", editor.main.locator(".campaign", has_text="Win-back 2")).click()
+        expect(user.main.locator("#launch")).to_have_count(0)
+    expect(viewer.main.locator(".campaign .menu")).to_have_count(0)
+    editor.offered("playbook.pause", editor.main.locator(".campaign", has_text="Win-back 2")).click()
     editor.confirm()
     assert shop.agreed_rules() != running
     expect(editor.main).to_contain_text(editor.words("playbook.paused"))
@@ -231,7 +231,7 @@ def pause_and_resume(shop: ManagedShop, manager: Manager, editor: Manager, viewe
     manager.go("campaigns")
     manager.inspect("paused")
     for key, expected in ("playbook.resume", 2), ("playbook.end", 1):
-        manager.preview(manager.button(key, manager.main.locator(".campaign", has_text="Win-back 2")))
+        manager.preview(manager.offered(key, manager.main.locator(".campaign", has_text="Win-back 2")))
         manager.confirm()
         shop.agreed_rules()
         playbooks = json.loads(shop.cockpit("/v1/names"))["playbooks"]

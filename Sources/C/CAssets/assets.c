@@ -62,20 +62,26 @@ static const rfmd_asset assets[] = {
     {"Page/en.json", (const unsigned char[]){
 #embed "../../Page/en.json"
     , 0}},
-    {"Page/entry.js", (const unsigned char[]){
-#embed "../../Page/entry.js"
-    , 0}},
     {"Page/export.js", (const unsigned char[]){
 #embed "../../Page/export.js"
     , 0}},
     {"Page/figures.css", (const unsigned char[]){
 #embed "../../Page/figures.css"
     , 0}},
+    {"Page/filter-bar.js", (const unsigned char[]){
+#embed "../../Page/filter-bar.js"
+    , 0}},
     {"Page/fit.js", (const unsigned char[]){
 #embed "../../Page/fit.js"
     , 0}},
     {"Page/follow-up.js", (const unsigned char[]){
 #embed "../../Page/follow-up.js"
+    , 0}},
+    {"Page/frame.js", (const unsigned char[]){
+#embed "../../Page/frame.js"
+    , 0}},
+    {"Page/freshness.js", (const unsigned char[]){
+#embed "../../Page/freshness.js"
     , 0}},
     {"Page/groups.js", (const unsigned char[]){
 #embed "../../Page/groups.js"
@@ -85,6 +91,9 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/index.html", (const unsigned char[]){
 #embed "../../Page/index.html"
+    , 0}},
+    {"Page/keys.js", (const unsigned char[]){
+#embed "../../Page/keys.js"
     , 0}},
     {"Page/labels.js", (const unsigned char[]){
 #embed "../../Page/labels.js"
@@ -139,9 +148,6 @@ static const rfmd_asset assets[] = {
     , 0}},
     {"Page/revenue.js", (const unsigned char[]){
 #embed "../../Page/revenue.js"
-    , 0}},
-    {"Page/ring.js", (const unsigned char[]){
-#embed "../../Page/ring.js"
     , 0}},
     {"Page/risk.js", (const unsigned char[]){
 #embed "../../Page/risk.js"

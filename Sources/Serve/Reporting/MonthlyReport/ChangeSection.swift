@@ -14,7 +14,8 @@ struct ChangeSection {
     var headline: String {
         let clauses = change.headline.map { clause in
             func list(_ causes: [RevenueChange.Cause]) -> String {
-                causes.map { clause.from.isEmpty ? name($0) : $0.value }.joined(separator: words.pageText("shift.and"))
+                causes.map { clause.from.isEmpty ? phrase($0) : $0.value }.joined(
+                    separator: words.pageText("shift.and"))
             }
             let values = [
                 "what": words.pageText("shift.subject.\(change.subject)"), "x": words.percent(abs(change.growth)),
@@ -38,7 +39,8 @@ struct ChangeSection {
                 cause.measure == .revenue ? words.amount(Double($0)) : words.count($0)
             }
             let note: Markup = cause.isSwitch ? " <small>\(words.pageText("shift.same.customers"))</small>" : ""
-            return ["\(linked(name(cause), cause.link))\(note)"] + values.map(Markup.text)
+            return ["\(linked(name(cause, field: words.field(cause.field)), cause.link))\(note)"]
+                + values.map(Markup.text)
         }
         let split = change.split.map { part, change, link -> [Markup?] in
             [
@@ -72,9 +74,14 @@ struct ChangeSection {
         return "\(base)\(base.hasSuffix("/") ? "" : "/")#/customers?\(query.joined(separator: "&"))"
     }
 
-    private func name(_ cause: RevenueChange.Cause) -> String {
+    /// Returns the cause's name as it stands within a sentence.
+    private func phrase(_ cause: RevenueChange.Cause) -> String {
+        words.pageText("shift.named", ["cause": name(cause, field: words.field(cause.field).lowercased())])
+    }
+
+    private func name(_ cause: RevenueChange.Cause, field: String) -> String {
         let size = cause.growth.map { words.growth($0, change.periods) } ?? words.pageText("shift.from.nothing")
-        let values = ["field": words.field(cause.field).lowercased(), "x": size]
-        return cause.value + words.pageText("shift.cause.\(cause.measure.rawValue)", values)
+        return words.pageText(
+            "shift.cause.\(cause.measure.rawValue)", ["field": field, "value": cause.value, "x": size])
     }
 }
