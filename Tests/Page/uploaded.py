@@ -4,6 +4,7 @@
 The first and the last file go through a browser, and the others through the API. Each customer's orders and spend must
 then equal those of one import of the whole file. `make page-uploaded` sets the variables that it needs.
 The weekly files have every fourth customer, or all of them if RFMD_TEST_LONG is set.
+At the end, retail_words.py checks what the page says about this shop.
 """
 
 import collections
@@ -21,6 +22,7 @@ import urllib.parse
 
 from playwright.sync_api import sync_playwright
 from processes import TIMEOUT, Service
+from retail_words import check_words
 from see_risks import expect_text
 from see_uploads import look
 from served_shop import RFMD, WELCOME, Shop
@@ -32,6 +34,7 @@ ONE_IN = 1 if os.environ.get("RFMD_TEST_LONG") else 4
 # Each file repeats the last days of the week before.
 OVERLAP_DAYS = 3
 ROW = re.compile(r"(?P<invoice>\w+),.*,(?P<quantity>-?\d+),(?P<day>\S+) \S+,\S+,(?P<customer>[\d.]*),[^,]*")
+WHY_ORDERS = "只保存订单总额，不保存每一行的价格"
 REPLAY_CONFIG = "data: whole\ninputs: [{topic: events}]\ntime: {clock: event, zone: UTC}\nmoney: {currency: GBP}\n"
 WHOLE_IMPORT = (
     '"$0" import -c whole.yaml whole.csv -o whole.ndjson && "$0" replay -c whole.yaml --state whole.state whole.ndjson')
@@ -54,10 +57,17 @@ def weekly_files(export: str) -> list[tuple[str, str]]:
     return files
 
 
+def sales(text: str) -> list[re.Match]:
+    """Returns the rows of the sales that have a customer."""
+    return [row for row in map(ROW.fullmatch, text.splitlines()[1:]) if row["customer"] and int(row["quantity"]) > 0]
+
+
 def invoices(text: str) -> set[str]:
-    """Returns the numbers of the sales that have a customer."""
-    rows = map(ROW.fullmatch, text.splitlines()[1:])
-    return {row["invoice"] for row in rows if row["customer"] and int(row["quantity"]) > 0}
+    return {row["invoice"] for row in sales(text)}
+
+
+def buyers_of_2010(files: list[tuple[str, str]]) -> set[str]:
+    return {row["customer"] for _, text in files for row in sales(text) if row["day"] < "2011"}
 
 
 def upload_in_browser(visit: Visit, file: tuple[str, str], known: set[str], effect: str) -> None:
@@ -124,6 +134,12 @@ def check(shop: Shop, place: Place, export: str) -> None:
         visit.page.click(".strip a")
         visit.page.wait_for_selector(".known.warned:has-text('2011年12月9日')")
         look(visit, "real-overview")
+        # Every row of the file has a price, so the page must not blame the file for counting orders.
+        visit.open("portraits").answered("portraits")
+        expect(WHY_ORDERS in visit.page.text_content("main"), "Portraits does not say why it counts orders")
+    with Visit(place._replace(url=sign_in_link(shop))) as visit:
+        visit.page.set_default_timeout(TIMEOUT * 1000)
+        check_words(visit, shop, len(buyers_of_2010([first, *others])))
     print(f"{len(others) + 2} weekly files gave the orders and spend of one import to {len(shop.totals())} customers")
     shop.stop()
 

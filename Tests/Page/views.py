@@ -20,6 +20,7 @@ from playwright.sync_api import Error, sync_playwright
 
 import see_backtest
 import see_calls
+import see_calm
 import see_campaigns
 import see_destinations
 import see_figures
@@ -69,6 +70,7 @@ def all_views(language: str, theme: str, device: str, place: Place) -> None:
                 visit.page.wait_for_function("to => document.querySelector('main').dataset.address === to", arg=to)
                 visit.picture(f"{view}-{language}-{theme}-{device}")
                 visit.fits()
+                see_calm.check(visit)
                 visit.quiet()
                 if (language, device) in LOOKED_INTO:
                     visit.usable()
@@ -85,7 +87,7 @@ def all_looks(isOwn: bool) -> Looks:  # pylint: disable=invalid-name
         for device, theme in zip(WIDTHS, (themes[0], themes[1], themes[0])):
             found[f"see_all-{language}-{theme}-{device}"] = functools.partial(all_views, language, theme, device)
     modules = (see_backtest, see_frame, see_lists, see_figures, see_rules, see_risks, see_periods, see_sources)
-    modules += (see_silence, see_uploads, see_words)
+    modules += (see_calm, see_silence, see_uploads, see_words)
     for module in (*modules, see_calls, see_campaigns, see_destinations, see_portraits, see_segments, see_serve):
         for name, item in vars(module).items():
             if name.startswith(("see_", "own_", "demo_")):

@@ -1,0 +1,122 @@
+"""Checks the sentences that once misled a manager, on the Online Retail shop that uploaded.py has filled.
+
+Each check first finds the customers or the figures that caused the sentence, so that it cannot pass for lack of them.
+"""
+
+import json
+import re
+import urllib.parse
+
+from processes import request
+from see_risks import expect_text
+from served_shop import Shop
+from visit import Visit, expect
+
+
+def response(shop: Shop, path: str) -> str:
+    status, text = request(shop.data / "cockpit.socket", f"/v1/{path}")
+    return text if status == 200 else "{}"
+
+
+def customers(shop: Shop, rule: str) -> list[dict]:
+    rows = json.loads(response(shop, f"customers?limit=1000&where={urllib.parse.quote(rule)}")).get("rows")
+    expect(rows, f"no customer has {rule}")
+    return rows
+
+
+def await_past(shop: Shop) -> None:
+    """Waits until the churn model is fitted and the tiers of past days are reconstructed."""
+    def is_known() -> bool:
+        overview = json.loads(response(shop, "overview?period=year"))
+        has_churn = any(kpi["id"] == "churn_rate" and kpi["value"] for kpi in overview.get("kpis", []))
+        return has_churn and overview["risk_horizon_days"] and not overview["reconstruction"]["running"]
+
+    shop.wait_for("the model and the past", is_known)
+
+
+def list_row(visit: Visit, customer: dict) -> str:
+    visit.open(f"customers?q={customer['customer_id']}").answered(f"q={customer['customer_id']}")
+    return visit.text("tbody tr")
+
+
+def customer_page(visit: Visit, customer: dict) -> str:
+    visit.open(f"customers/{customer['customer_id']}").answered(f"customers/{customer['customer_id']}")
+    return visit.unfold().text()
+
+
+def check_overview(visit: Visit, first_month_buyers: int) -> None:
+    """The trend is as cautious as the tile, and the churn rate of 2011 admits that it has only December's buyers."""
+    visit.open("overview", ".trend .plot")
+    expect_text(visit, ".figure:nth-child(2)", "Too early to compare")
+    expect_text(visit, ".trend", "do not compare dates up to")
+    visit.open("overview?period=year").answered("period=year")
+    tile = visit.text(".figure:has-text('Churn rate')")
+    base = re.search(r"only the (\d+) customers", tile)
+    # An order that was refunded in full makes nobody a buyer.
+    expect(base and 0.97 * first_month_buyers <= int(base[1]) <= first_month_buyers, f"{first_month_buyers}: {tile!r}")
+
+
+def check_potential(visit: Visit, shop: Shop) -> None:
+    """Potential's rule admits that it keeps customers who have been silent for longer than it says."""
+    visit.open("rules", ".rules")
+    rule = visit.text(".rules > li:nth-child(2)")
+    days = re.search(r"Under (\d+) days since the last order", rule)
+    expect(days, f"Potential reads {rule!r}")
+    silent = customers(shop, f'tier == "potential" && recency >= {days[1]}')
+    expect(f"including {len(silent)} kept for now" in rule, f"{len(silent)} are silent, but Potential reads {rule!r}")
+
+
+def check_customers(visit: Visit, shop: Shop) -> None:
+    """A customer has one warning and is Lost once, and their page has no jargon."""
+    warned = max(customers(shop, "orders_total > 1"), key=lambda row: len(row["warnings"]))
+    expect(len(warned["warnings"]) > 1, "no customer has two warnings")
+    row = list_row(visit, warned)
+    expect(sum(name.title() in row for name in warned["warnings"]) == 1, f"{warned['warnings']} are shown as {row!r}")
+    lost = customers(shop, 'tier == "lost" && lifecycle == "churned" && orders_total == 1')[0]
+    expect(list_row(visit, lost).count("Lost") == 1, f"the list shows {visit.text('tbody tr')!r}")
+    text = customer_page(visit, lost)
+    expect("order least often" in text and "no new order" in text, f"the customer's page shows {text!r}")
+    jargon = re.findall(r"than 0%|time elapsed|Lost \(Lifecycle\)", text)
+    expect(not jargon, f"the customer's page says {jargon}")
+    expect(visit.text(".feed").count("Lost") == 1, f"the customer's history is {visit.text('.feed')!r}")
+
+
+def check_calls(visit: Visit) -> None:
+    """A row shows the risk and the spend apart, and not as a product."""
+    text = visit.open("follow-up", "main tbody").text("main tbody")
+    expect(re.search(r"\d%\s+£[\d,]+", text) and "×" not in text, f"the calls read {text!r}")
+
+
+def check_report(visit: Visit) -> None:
+    """A segment's report has its name in place of its rule. The report rates the churn model without statistics."""
+    page, rule = visit.page, 'customer.country in ["Germany", "France"] && orders_total >= 2'
+    visit.open(f"customers?rule={urllib.parse.quote(rule)}").answered("rule=")
+    formats = str(page.text_content("#variant"))
+    expect("Excel, decimal point" in formats and "1.5" not in formats, f"the export's formats are {formats!r}")
+    visit.filter().click("text=New segment")
+    page.fill("#dialog-name", "Neighbours")
+    page.click("dialog .primary")
+    visit.answered("segment=")
+    page.click(".side [data-view=revenue]")
+    report = download_report(visit)
+    expect("Neighbours" in report and "orders_total" not in report, "the report does not name the segment")
+    visit.open("revenue").answered("segment=", isGone=True)
+    report = download_report(visit)
+    expect("the churn risk was off by" in report and "AUC" not in report, "the report does not rate the model in words")
+
+
+def download_report(visit: Visit) -> str:
+    visit.page.click("text=Monthly report")
+    with visit.page.expect_download() as download:
+        visit.page.click("dialog .primary")
+    return download.value.path().read_text()
+
+
+def check_words(visit: Visit, shop: Shop, first_month_buyers: int) -> None:
+    await_past(shop)
+    check_overview(visit, first_month_buyers)
+    check_potential(visit, shop)
+    check_customers(visit, shop)
+    check_calls(visit)
+    check_report(visit)
+    visit.quiet()
