@@ -144,7 +144,11 @@ extension BrokerTests {
                 let load = try BackgroundProcess(
                     try Repository.binary(), ["query", "--json", "--offsets", "--config", configuration],
                     environment: ProcessInfo.processInfo.environment, log: file)
-                while load.process.isRunning { try shop.simulate(days: 2, customers: 40 + 10 * iteration) }
+                // The limit keeps the shop's days, which begin in 2025, from running into the future.
+                for _ in 0..<60 where load.process.isRunning {
+                    try shop.simulate(days: 2, customers: 40 + 10 * iteration)
+                    usleep(50_000)
+                }
                 #expect(try load.waitForExit() == 0)
                 loads.append(file)
             }
