@@ -172,7 +172,8 @@ extension BrokerTests {
 
         /// One destination stores the whole backlog, and the other leaves most of it in Kafka.
         @Test func backlogForADeadReceiverDoesNotGrowMemoryAndDrains() throws {
-            let (total, customers, small) = (TestMode.choose(short: 30_000, long: 1_000_000), 5_000, 2_000)
+            let (total, customers) = TestMode.choose(short: (6_000, 1_000), long: (1_000_000, 5_000))
+            let small = TestMode.choose(short: 500, long: 2_000)
             let fixture = try DeliveryFixture("deliver-backlog", ["large": "webhook", "small": "webhook"])
             for (name, limit) in [("large", total), ("small", small)] {
                 try fixture.receivers.set(name, .init(dead: true))
@@ -182,7 +183,7 @@ extension BrokerTests {
             let seconds: Double = TestMode.choose(short: 120, long: 3_600)
             func memory(after numbers: Range<Int>) throws -> Int {
                 for number in numbers {
-                    let padding = TestMode.choose(short: 1_500, long: 0)
+                    let padding = TestMode.choose(short: 10_000, long: 0)
                     let record = DeliveryFixture.change(number, of: "c\(number % customers)", padding: padding)
                     try producer.send(record, to: fixture.tierTopic)
                 }

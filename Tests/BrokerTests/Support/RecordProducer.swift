@@ -30,12 +30,14 @@ final class LogProducer: RecordProducer, @unchecked Sendable {
     private let sink: any ConfirmingSink
     private var partitionCounts: [String: Int32] = [:]
     private var unconfirmed = 0
+    private var unconfirmedBytes = 0
     private var failures: [TransportFailure] = []
 
     let fatalReason = ""
 
     /// The sink would refuse records rather than queue them without limit.
     private static let maxUnconfirmed = 10_000
+    private static let maxUnconfirmedBytes = 16 << 20
 
     init(_ brokers: any Brokers) throws {
         self.brokers = brokers
@@ -49,12 +51,15 @@ final class LogProducer: RecordProducer, @unchecked Sendable {
         var copy = CopiedRecord(key: record.key, value: record.value, headers: record.headers)
         copy.timestamp = record.timestamp
         unconfirmed += 1
+        unconfirmedBytes += record.value?.count ?? 0
         sink.send(copy, to: TopicPartition(topic: topic, partition: partition ?? byKey ?? .random(in: 0..<count))) {
             [weak self] failure in
             self?.unconfirmed -= 1
             if let failure { self?.failures.append(failure) }
         }
-        if unconfirmed >= Self.maxUnconfirmed { try awaitConfirmations() }
+        if unconfirmed >= Self.maxUnconfirmed || unconfirmedBytes >= Self.maxUnconfirmedBytes {
+            try awaitConfirmations()
+        }
     }
 
     func flush(allowsLoss: Bool) throws {
@@ -70,5 +75,6 @@ final class LogProducer: RecordProducer, @unchecked Sendable {
             sink.poll(timeout: unconfirmed > 0 ? 50 : 0, orReadable: -1)
             return unconfirmed == 0
         }
+        unconfirmedBytes = 0
     }
 }
