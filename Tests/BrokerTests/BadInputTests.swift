@@ -7,8 +7,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct BadInput {
+extension TransportTests {
+    @Suite(.prefersLog) struct BadInput {
         private static let noon = 1_735_732_800_000 as Int64
         private static let noonText = "2025-01-01T12:00:00Z"
 
@@ -119,9 +119,9 @@ extension BrokerTests {
         /// The dead-letter topic has a lower size limit than the input. If a record does not fit, its dead letter holds
         /// only a reference to the record. Records that fit stay intact, even if their combined size exceeds the limit
         /// or they fit only when compressed.
-        @Test func oversizedDeadLetterIsTruncated() throws {
+        @Test(.needsKafka) func oversizedDeadLetterIsTruncated() throws {
             let fixture = try DaemonFixture("huge", partitions: 1)
-            try fixture.cluster.create(
+            try fixture.brokers.create(
                 [fixture.outputs.deadLetters], partitions: 1, configuration: [("max.message.bytes", "40000")])
             let producer = try TestProducer(fixture.cluster.bootstrap, compression: "gzip")
             // Random text does not compress well.

@@ -7,8 +7,8 @@ import Worker
 /// Within one process, these tests run serially. Tests/run.py runs several suites at a time on the same broker.
 @Suite(.serialized, .needsKafka) struct BrokerTests {}
 
-/// These tests also run on the embedded log, and so without a broker. To move a suite here, give each of its tests
-/// either `arguments: Transport.available`, which it passes to its `DaemonFixture`, or the trait `.needsKafka`.
+/// These suites run without a broker too, apart from their tests with the trait `.needsKafka`. A suite about a feature
+/// has the trait `.prefersLog`. A kill test takes its `Transport` as an argument, and passes it to its `DaemonFixture`.
 @Suite(.serialized) struct TransportTests {}
 
 /// Returns a purchase record: `{"type":"purchase",…}`.

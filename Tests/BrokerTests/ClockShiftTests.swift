@@ -6,8 +6,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct ClockShifts {
+extension TransportTests {
+    @Suite(.prefersLog) struct ClockShifts {
         private static let day: Int64 = 86_400_000
         private static let ladderInDays = """
             ladders:

@@ -6,9 +6,9 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct CockpitAPI {
-        @Test func everyResponseMatchesTheOpenAPIDescription() throws {
+extension TransportTests {
+    @Suite(.prefersLog) struct CockpitAPI {
+        @Test(.needsKafka) func everyResponseMatchesTheOpenAPIDescription() throws {
             let shop = try ShopWithCockpit("openapi")
             try shop.simulate(days: 60)
             let daemon = try shop.startDaemon().awaitReady()

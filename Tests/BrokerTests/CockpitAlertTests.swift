@@ -1,11 +1,11 @@
-// Tests that a cockpit (rfmd's web UI and query API) publishes its alerts to Kafka, and remembers them across a
+// Tests that a cockpit (rfmd's web UI and query API) publishes its alerts to a topic, and remembers them across a
 // restart.
 import Foundation
 import TestSupport
 import Testing
 
-extension BrokerTests {
-    @Suite struct CockpitAlerts {
+extension TransportTests {
+    @Suite(.prefersLog) struct CockpitAlerts {
         @Test func aBurstOfDeadLettersRaisesOneAlert() throws {
             let shop = try ShopWithCockpit("alerts")
             let (fixture, topic) = (shop.fixture, "\(shop.fixture.name).alerts")

@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct CockpitCampaigns {
+extension TransportTests {
+    @Suite(.prefersLog) struct CockpitCampaigns {
         @Test func resultsOutliveThePlaybookItsTopicAndARestart() throws {
             let shop = try ShopWithCockpit("campaigns")
             let trials = "\(shop.fixture.name).trials"
@@ -48,7 +48,7 @@ extension BrokerTests {
 
             try first.stop()
             try daemon.stop()
-            try shop.fixture.cluster.delete(trials)
+            try shop.fixture.brokers.delete(trials)
             let second = try DaemonProcess(plain, subcommand: "cockpit").awaitReady()
             try wait(for: "the stored results", context: second.log) { try counts() == measured }
             try second.stop()

@@ -4,14 +4,14 @@ import Foundation
 import TestSupport
 import Testing
 
-extension BrokerTests {
-    @Suite struct CockpitFaults {
+extension TransportTests {
+    @Suite(.prefersLog) struct CockpitFaults {
         private func address(_ process: DaemonProcess) throws -> String {
             try process.awaitLog("http://127.0.0.1:")
             return String(try #require(process.log.firstMatch(of: #/http://127\.0\.0\.1:\d+/#)).0)
         }
 
-        @Test func aDamagedHistoryIsRebuiltFromKafka() throws {
+        @Test func aDamagedHistoryIsRebuiltFromTheTopics() throws {
             let shop = try ShopWithCockpit("damaged-history")
             try shop.simulate(days: 3)
             let daemon = try shop.startDaemon().awaitReady()
@@ -45,7 +45,7 @@ extension BrokerTests {
         }
 
         /// A frozen broker keeps its connections open, so only the lack of responses reveals the fault.
-        @Test func readinessFailsWhileTheBrokersAreFrozen() throws {
+        @Test(.needsKafka) func readinessFailsWhileTheBrokersAreFrozen() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
             let (fixture, folder) = (try DaemonFixture("frozen", cluster: cluster), try TemporaryFolder())

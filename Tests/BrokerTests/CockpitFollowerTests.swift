@@ -2,13 +2,12 @@
 // reports a false replay mismatch. The cockpit is rfmd's web UI and query API. Its follower keeps a copy of the
 // daemon's state by replaying the journal, the topic that describes each committed batch.
 import Foundation
-import KafkaTransport
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct CockpitFollower {
+extension TransportTests {
+    @Suite(.prefersLog) struct CockpitFollower {
         @Test func theCockpitHasTheStateOfTheDaemon() throws {
             let shop = try ShopWithCockpit("followed")
             try shop.simulate(days: 60)
@@ -30,7 +29,7 @@ extension BrokerTests {
             try other.stop()
         }
 
-        @Test func shardsThatMoveAreFollowed() throws {
+        @Test(.needsKafka) func shardsThatMoveAreFollowed() throws {
             let shop = try ShopWithCockpit("two")
             try shop.simulate(days: 20)
             let first = try shop.startDaemon("first").awaitReady()
@@ -75,7 +74,7 @@ extension BrokerTests {
         }
 
         /// Input records that the daemon has processed may be deleted before the cockpit reads them.
-        @Test func followerUsesASnapshotWhenInputsAreDeleted() throws {
+        @Test(.needsKafka) func followerUsesASnapshotWhenInputsAreDeleted() throws {
             let shop = try ShopWithCockpit("gone")
             try shop.simulate(days: 20)
             let daemon = try shop.startDaemon().awaitReady()
@@ -90,9 +89,9 @@ extension BrokerTests {
             let expected = try shop.replayedState()
             try shop.fixture.awaitDrained(daemon)
             try daemon.stop()
-            let reader = try shop.fixture.cluster.reader()
+            let reader = try shop.fixture.brokers.reader()
             defer { reader.close() }
-            let admin = try KafkaAdmin(shop.fixture.cluster.options)
+            let admin = try shop.fixture.brokers.admin()
             defer { admin.close() }
             for index in 0..<shop.fixture.partitions {
                 let partition = TopicPartition(topic: shop.fixture.inputs[0], partition: index)
@@ -134,7 +133,7 @@ extension BrokerTests {
 
         /// The daemon and the cockpit are not upgraded at the same moment, so their engine versions can differ for a
         /// while.
-        @Test func followerWaitsWhileEngineVersionsDiffer() throws {
+        @Test(.needsKafka) func followerWaitsWhileEngineVersionsDiffer() throws {
             let shop = try ShopWithCockpit("engines")
             try shop.simulate(days: 20)
             let daemon = try shop.startDaemon().awaitReady()
@@ -167,7 +166,7 @@ extension BrokerTests {
             try shop.fixture.awaitDrained(daemon)
             try daemon.stop()
             let added = "\(shop.fixture.name).more"
-            try shop.fixture.cluster.create(
+            try shop.fixture.brokers.create(
                 [added], partitions: shop.fixture.partitions, configuration: [("retention.ms", "-1")])
             shop.inputs.append(added)
             try shop.simulate(days: 20)

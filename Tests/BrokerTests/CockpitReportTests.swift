@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct CockpitReports {
+extension TransportTests {
+    @Suite(.prefersLog) struct CockpitReports {
         /// A shop that runs on event time and has a history of orders.
         final class Shop {
             let fixture: DaemonFixture
@@ -144,7 +144,7 @@ extension BrokerTests {
             try checkListDelivery(shop)
             try checkAlerts(shop)
             // The cockpit is down for several days, and later loses its database. It must recover everything from
-            // Kafka.
+            // the topics.
             try cockpit.kill9()
             try shop.simulate(days: 7)
             try shop.fixture.awaitDrained(daemon)

@@ -1,14 +1,13 @@
 // Tests that refusals and playbook entries outlive a recount and a rebuild, although the input no longer holds them, and
 // that actions pause if the ledger is lost too.
 import Foundation
-import KafkaTransport
 import Model
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct ContactLedgerRecovery {
+extension TransportTests {
+    @Suite(.prefersLog) struct ContactLedgerRecovery {
         private let fixture: DaemonFixture
 
         init() throws {
@@ -68,12 +67,7 @@ extension BrokerTests {
         /// Nobody enters a playbook before a recount has caught up, and no later record would advance the event clock.
         private func awaitCatchUp(_ daemon: DaemonProcess) throws { try daemon.awaitLog("code=restore_caught_up") }
 
-        private func expireInput() throws {
-            let admin = try KafkaAdmin(fixture.cluster.options)
-            defer { admin.close() }
-            // The offset -1 stands for the high watermark.
-            try admin.deleteRecords(before: [(TopicPartition(topic: fixture.inputs[0], partition: 0), -1)])
-        }
+        private func expireInput() throws { try fixture.brokers.expire(fixture.inputs[0]) }
 
         private func contactOneAndCrash() throws {
             let daemon = try fixture.startDaemon(configure).awaitReady()
@@ -86,7 +80,7 @@ extension BrokerTests {
         @Test(arguments: [false, true]) func refusalsAndEntriesOutliveTheState(isRebuild: Bool) throws {
             try contactOneAndCrash()
             if isRebuild {
-                try fixture.cluster.delete(fixture.outputs.journal)
+                try fixture.brokers.delete(fixture.outputs.journal)
             } else {
                 try run("recount", "--accept-loss")
             }
@@ -103,7 +97,7 @@ extension BrokerTests {
 
         @Test func withoutTheLedgerActionsWaitForTheOperator() throws {
             try contactOneAndCrash()
-            try fixture.cluster.delete(fixture.outputs.versions)
+            try fixture.brokers.delete(fixture.outputs.versions)
             try run("recount", "--accept-loss")
             var daemon = try fixture.startDaemon(configure).awaitReady()
             try send(["no", "new"].map { event("purchase", $0, day: 5) } + [event("click", "x", day: 8)], daemon)
@@ -123,7 +117,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test func aRecountAfterAReturnToTheFirstEditionPausesActions() throws {
+        @Test(.needsKafka) func aRecountAfterAReturnToTheFirstEditionPausesActions() throws {
             var daemon = try fixture.startDaemon(configure).awaitReady()
             try daemon.stop()
             let older = try OlderEngineWorker(fixture, edition: .first)
@@ -137,7 +131,7 @@ extension BrokerTests {
 
         @Test func addressesOutliveACrashAndARecount() throws {
             // Erasure, which is turned on later, needs outputs that expire.
-            try fixture.cluster.create(
+            try fixture.brokers.create(
                 fixture.eventTopics + [fixture.outputs.deadLetters], partitions: 1,
                 configuration: [
                     ("retention.ms", "86400000"), ("message.timestamp.type", "LogAppendTime"),

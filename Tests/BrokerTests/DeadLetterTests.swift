@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeadLetters {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeadLetters {
         private static let noon = 1_735_732_800_000 as Int64
         private static let noonText = "2025-01-01T12:00:00Z"
 
@@ -112,7 +112,7 @@ extension BrokerTests {
             let shop = try Shop("dlq-rebuild")
             try shop.sendRejectedRecords(2)
             try shop.drain(3, withRate: false)
-            try shop.fixture.cluster.delete(shop.fixture.outputs.journal)
+            try shop.fixture.brokers.delete(shop.fixture.outputs.journal)
             try shop.fixture.startDaemon({ $0.extraYAML = "money: { currency: CNY }" }, arguments: ["--rebuild"])
                 .awaitReady().stop()
             let replay = try shop.dlq(["replay", "--all", "--dry-run", "--json"])
@@ -122,7 +122,7 @@ extension BrokerTests {
         }
 
         /// Each dead letter is sent exactly once, no matter when a replay is killed and the next one takes over.
-        @Test func aReplayThatIsKilledSendsNothingTwice() throws {
+        @Test(.needsKafka) func aReplayThatIsKilledSendsNothingTwice() throws {
             let shop = try Shop("dlq-kill")
             try shop.sendRejectedRecords(3_000)
             try shop.drain(3_001, withRate: false)
@@ -179,9 +179,9 @@ extension BrokerTests {
         }
 
         /// The dead letter contains only a reference, so the full record is read from the input topic.
-        @Test func truncatedDeadLetterIsReplayedInFull() throws {
+        @Test(.needsKafka) func truncatedDeadLetterIsReplayedInFull() throws {
             let shop = try Shop("dlq-truncated")
-            try shop.fixture.cluster.create(
+            try shop.fixture.brokers.create(
                 [shop.fixture.outputs.deadLetters], partitions: 2, configuration: [("max.message.bytes", "40000")])
             var random = RandomSource(seed: 7)
             let noise = String(decoding: (0..<100_000).map { _ in UInt8(random.int(97...122)) }, as: UTF8.self)
@@ -200,7 +200,7 @@ extension BrokerTests {
         /// A replay writes the record to its input, and a marker to the dead-letter topic, in one transaction. Here the
         /// broker accepts the marker but not the record, so the transaction must be aborted. Otherwise `read_committed`
         /// consumers of the dead-letter topic would block.
-        @Test func replayRefusedByTheInputLeavesNoOpenTransaction() throws {
+        @Test(.needsKafka) func replayRefusedByTheInputLeavesNoOpenTransaction() throws {
             let shop = try Shop("dlq-large")
             let (input, deadLetterTopic) = (shop.fixture.inputs[0], shop.fixture.outputs.deadLetters)
             var random = RandomSource(seed: 7)

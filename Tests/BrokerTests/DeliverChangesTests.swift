@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeliverChanges {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeliverChanges {
         private static func playbook(to name: String) -> String {
             "playbooks: [{ name: call, trigger: { ladder: tier, from: high_value }, arms: [{ name: coupon, to: \(name) }] }]\n"
         }
@@ -19,7 +19,7 @@ extension BrokerTests {
         @Test func aRenamedDestinationsActionsAreReportedAndMoved() throws {
             let topics = try DaemonFixture("deliver-renamed")
             topics.hasPlaybooks = true
-            try topics.cluster.create(topics.eventTopics, partitions: 2)
+            try topics.brokers.create(topics.eventTopics, partitions: 2)
             let fixture = try DeliveryFixture(topics, ["crm": "webhook", "crm9": "webhook", "erp": "webhook"])
             func configure(_ name: String?) throws {
                 fixture.baseYAML = topics.yaml() + (name.map(Self.playbook) ?? "")

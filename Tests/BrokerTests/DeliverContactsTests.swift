@@ -6,8 +6,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeliverContacts {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeliverContacts {
         @Test func aQueuedEventRespectsALaterRefusalWithoutACockpit() throws {
             let shop = try ShopWithCockpit("deliver-refusal")
             let fixture = try DeliveryFixture(shop.fixture, ["klaviyo": "klaviyo"])

@@ -1,14 +1,13 @@
-// Tests the guarantees of the sender, `rfmd deliver`, which passes events from Kafka on to other systems. The sender is
-// killed, its receivers misbehave, or Kafka deletes records.
+// Tests the guarantees of the sender, `rfmd deliver`, which passes events on to other systems. The sender is
+// killed, its receivers misbehave, or retention deletes records.
 import Foundation
-import KafkaTransport
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeliverFaults {
-        @Test func killingTheSenderLosesAndReordersNothing() throws {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeliverFaults {
+        @Test(.needsKafka) func killingTheSenderLosesAndReordersNothing() throws {
             var random = TestRandom("killingTheSenderLosesAndReordersNothing")
             let fixture = try DeliveryFixture(
                 "deliver-kills",
@@ -161,7 +160,7 @@ extension BrokerTests {
             try fixture.start().stop()
             try fixture.topics.producer().send(
                 (0..<100).map { DeliveryFixture.change($0, of: "c1") }, to: fixture.tierTopic)
-            let admin = try KafkaAdmin(fixture.topics.cluster.options)
+            let admin = try fixture.topics.brokers.admin()
             defer { admin.close() }
             try admin.deleteRecords(before: [(TopicPartition(topic: fixture.tierTopic, partition: 0), 60)])
             let sender = try fixture.start()
@@ -170,7 +169,7 @@ extension BrokerTests {
             try sender.stop()
         }
 
-        /// One destination stores the whole backlog, and the other leaves most of it in Kafka.
+        /// One destination stores the whole backlog, and the other leaves most of it in the topic.
         @Test func backlogForADeadReceiverDoesNotGrowMemoryAndDrains() throws {
             let (total, customers) = TestMode.choose(short: (6_000, 1_000), long: (1_000_000, 5_000))
             let small = TestMode.choose(short: 500, long: 2_000)

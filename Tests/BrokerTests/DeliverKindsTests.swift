@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeliverKinds {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeliverKinds {
         private func receivers(_ kinds: [String]) -> [String: String] {
             Dictionary(uniqueKeysWithValues: kinds.map { ($0, $0) })
         }

@@ -1,12 +1,12 @@
-// Tests the `postgres` destination between a real broker and a real database.
+// Tests the `postgres` destination between real topics and a real database.
 import Codec
 import Foundation
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeliverPostgres {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeliverPostgres {
         @Test func theManualsQueriesWorkAndMergedAndErasedCustomersLeave() throws {
             let fixture = try TableFixture()
             (fixture.topics.hasIdentity, fixture.topics.hasErasure) = (true, true)
@@ -133,8 +133,8 @@ extension BrokerTests {
 
             // The new topic has the same partitions, genesis and end offsets.
             try sender.stop()
-            try fixture.topics.cluster.delete(fixture.topic)
-            try fixture.topics.cluster.create([fixture.topic], partitions: 2)
+            try fixture.topics.brokers.delete(fixture.topic)
+            try fixture.topics.brokers.create([fixture.topic], partitions: 2)
             try fixture.topics.producer().send(
                 (0..<10).map { _ in profileRecord("c", "x", genesis: 2) }, to: fixture.topic, partition: 0)
             try fixture.send(profileRecord("d", "x"), to: 1)
@@ -157,7 +157,7 @@ extension BrokerTests {
             try fixture.awaitRows("a|x")
         }
 
-        @Test func aRestoreNeitherDropsALivingCustomerNorUndoesARefusal() throws {
+        @Test(.needsKafka) func aRestoreNeitherDropsALivingCustomerNorUndoesARefusal() throws {
             let fixture = try TableFixture()
             let (yes, no) = (#","contactable":true"#, #","contactable":false"#)
             func awaitRows(_ rows: String) throws {
@@ -172,9 +172,9 @@ extension BrokerTests {
             var pause = ActionPause(group: fixture.topics.group)
             try fixture.announce(RestoreMarker.record(group: fixture.topics.group, isSet: false))
             try fixture.announce(pause.beginAfterRestore())
-            try fixture.topics.cluster.delete(fixture.topic)
+            try fixture.topics.brokers.delete(fixture.topic)
             try fixture.awaitPage("/status", "is not visible")
-            try fixture.topics.cluster.create([fixture.topic], partitions: 2)
+            try fixture.topics.brokers.create([fixture.topic], partitions: 2)
             try fixture.mark(0, "done")
             try fixture.send(profileRecord("a", "y", genesis: 2, more: yes))
             try awaitRows("a|y|f b|x|t stale|x|")

@@ -1,12 +1,11 @@
 // Tests what a marketing system that cannot drop repeats receives after `rfmd restore`.
 import Foundation
-import KafkaTransport
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct DeliverRestore {
+extension TransportTests {
+    @Suite(.prefersLog) struct DeliverRestore {
         @Test func theGapIsInDoubtAndNewEventsWaitForTheOperator() throws {
             let (shop, files) = (try ShopWithCockpit("deliver-restore"), try TemporaryFolder())
             shop.clock = "wall"
@@ -33,7 +32,7 @@ extension BrokerTests {
             try sender.stop()
 
             try FileManager.default.removeItem(at: fixture.queues.url)
-            try KafkaAdmin(shop.fixture.cluster.options).delete([shop.fixture.outputs.versions])
+            try shop.fixture.brokers.admin().delete([shop.fixture.outputs.versions])
             try rfmd("restore", backup, "--yes")
             daemon = try DaemonProcess(fixture.baseYAML).awaitReady()
             sender = try fixture.start()

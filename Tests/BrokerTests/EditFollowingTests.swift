@@ -60,8 +60,8 @@ private struct EditedShop {
     }
 }
 
-extension BrokerTests {
-    @Suite struct EditFollowing {
+extension TransportTests {
+    @Suite(.prefersLog) struct EditFollowing {
         @Test func labelsLaddersAndTagsReachARunningSender() throws {
             let database = try TestPostgres()
             var shop = try EditedShop(["chat": "slack", "crm": "customerio"]) { fixture in

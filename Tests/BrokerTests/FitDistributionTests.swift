@@ -2,15 +2,14 @@
 // and with new rules. A fit is the churn model and statistics that rfmd has learned from a shop's data.
 import Codec
 import Foundation
-import KafkaTransport
 import Model
 import Rules
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct FitDistribution {
+extension TransportTests {
+    @Suite(.prefersLog) struct FitDistribution {
         private static func yaml(
             _ fixture: DaemonFixture, instance: String = "a", preset: String = "adaptive",
             emitFrom: String = "earliest",
@@ -68,7 +67,7 @@ extension BrokerTests {
             return try WebResponse.fetch("\(address)/metrics").body
         }
 
-        @Test func aFitIsAppliedWhileOneOfTwoDaemonsIsKilled() throws {
+        @Test(.needsKafka) func aFitIsAppliedWhileOneOfTwoDaemonsIsKilled() throws {
             let fixture = try DaemonFixture("fit-kill", partitions: 4)
             fixture.hasGrace = true
             let warning = "warnings: [{ name: risky, when: churn_risk > 0.3 }]"
@@ -203,12 +202,10 @@ extension BrokerTests {
             }
             #expect(try run(fixture, yaml, "fit", "--list").outputText == "No fit has been published.\n")
             #expect(try !metrics(daemon).contains("rfmd_fit"))
-            let counter = TopicPartitionCounter(
-                ClientOptions(bootstrap: fixture.cluster.bootstrap, group: "g", instance: "i"))
-            #expect(try counter.fetch()[fixture.outputs.downgrades] == nil)
+            #expect(try fixture.brokers.topics()[fixture.outputs.downgrades] == nil)
 
             #expect(try daemon.reload(Self.yaml(fixture)) == nil)
-            #expect(try counter.fetch()[fixture.outputs.downgrades] == 1)
+            #expect(try fixture.brokers.topics()[fixture.outputs.downgrades] == 1)
             try daemon.awaitLog("code=rules_version_activated")
             try daemon.stop()
             fixture.hasGrace = true

@@ -1,6 +1,5 @@
 // Tests `rfmd erase`, `rfmd erase --verify` and `rfmd merge`, and that no other command undoes an erasure.
 import Foundation
-import KafkaTransport
 import TestSupport
 import Testing
 import Worker
@@ -58,8 +57,8 @@ private final class ShopFixture {
     }
 }
 
-extension BrokerTests {
-    @Suite struct IdentityCommands {
+extension TransportTests {
+    @Suite(.prefersLog) struct IdentityCommands {
         /// A distinctive customer id that can be searched for in raw files and logs.
         private let marker = "marker-5f0c7d1e9ab3"
         private let yesterday = Date().addingTimeInterval(-86_400)
@@ -84,7 +83,7 @@ extension BrokerTests {
             return (cluster, cluster.dataFolder(0))
         }
 
-        @Test func anErasedIDIsRemovedFromEveryStore() throws {
+        @Test(.needsKafka) func anErasedIDIsRemovedFromEveryStore() throws {
             let (cluster, data) = try startBrokerWithFastCleanup()
             let (ports, folder) = (try TestCluster.freePorts(2), try TemporaryFolder())
             let url = try folder.write("http://127.0.0.1:\(ports[0])/hook", to: "url")
@@ -140,7 +139,7 @@ extension BrokerTests {
             for process in processes { #expect(!process.log.contains(marker)) }
         }
 
-        @Test func onlyANewOrderBringsAnErasedIDBack() throws {
+        @Test(.needsKafka) func onlyANewOrderBringsAnErasedIDBack() throws {
             let shop = try ShopFixture("erased", "erasure: { within: 30d }")
             var daemon = try shop.start()
             var cockpit = try shop.start("cockpit")
@@ -204,7 +203,7 @@ extension BrokerTests {
             for process in [cockpit, daemon] { try process.stop() }
         }
 
-        @Test func identityAloneEnablesMergesButNotErasures() throws {
+        @Test(.needsKafka) func identityAloneEnablesMergesButNotErasures() throws {
             let shop = try ShopFixture("merged", "identity: { max_ids: 2 }")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             try shop.order(1, of: "old", at: yesterday)

@@ -5,7 +5,6 @@ import Codec
 import Engine
 import Foundation
 import Intake
-import KafkaTransport
 import Model
 import TestSupport
 import Testing
@@ -92,7 +91,7 @@ extension TransportTests {
             return (records, settings)
         }
 
-        @Test(arguments: Transport.available)
+        @Test(arguments: Transport.preferring(.kafka))
         func killsLoseNoOrderAndRepeatNoMerge(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
             let (fixture, folder) = (
@@ -151,7 +150,7 @@ extension TransportTests {
         }
 
         /// A third of the records is in the backup, a third is published after it, and a third arrives in the outage.
-        @Test(arguments: Transport.available)
+        @Test(arguments: Transport.preferring(.kafka))
         func killsDuringTheCatchUpAfterARestoreRepeatNothing(on transport: Transport) throws {
             let (fixture, folder) = (
                 try DaemonFixture("catch-up", on: transport, ladders: ["reach"]), try TemporaryFolder()
@@ -308,7 +307,7 @@ extension TransportTests {
         /// An order moves from one customer to another, and the two are then merged. The updates have no `updated_at`.
         /// The former owner's shard has the later clock, but the removal of the order from that shard must not count as
         /// newer than the update for the new owner.
-        @Test(.needsKafka) func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
+        @Test(.prefersLog) func aMovedOrderWithoutAnUpdateTimeSurvivesAMerge() throws {
             let fixture = try DaemonFixture("merge-undated")
             fixture.hasIdentity = true
             let daemon = try DaemonProcess(yaml(fixture, "one", [Self.identity])).awaitReady()
@@ -339,7 +338,7 @@ extension TransportTests {
         }
 
         /// An update's `returned` amount covers only the refunds made up to the time of the update.
-        @Test(.needsKafka) func anUndatedUpdateCoversOnlyEarlierRefundsEvenAfterARestart() throws {
+        @Test(.prefersLog) func anUndatedUpdateCoversOnlyEarlierRefundsEvenAfterARestart() throws {
             let fixture = try DaemonFixture("merge-undated-refund", partitions: 1)
             fixture.hasIdentity = true
             func update(returned: Int) -> String {
@@ -362,7 +361,7 @@ extension TransportTests {
             #expect(states(audit).map { $0.hasSuffix(" 1 3000") } == [true], "\(states(audit))")
         }
 
-        @Test(.needsKafka, arguments: KeyPartitioner.allCases)
+        @Test(.prefersLog, arguments: KeyPartitioner.allCases)
         func customersOfADirectInputKeepTheirShardsWhenIdentityIsTurnedOn(partitioner: KeyPartitioner) throws {
             let fixture = try DaemonFixture("merge-direct")
             let (producer, names) = (try fixture.producer(), (0..<24).map { "c\($0)" })

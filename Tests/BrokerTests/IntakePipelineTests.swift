@@ -2,14 +2,13 @@
 // become events exactly once, and any backlog in a source topic is counted before customers are evaluated. A shard
 // holds the customers of one partition, and a direct input is a topic that the shards read without the intake.
 import Foundation
-import KafkaTransport
 import Model
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct IntakePipeline {
+extension TransportTests {
+    @Suite(.prefersLog) struct IntakePipeline {
         private func now() -> String { ISO8601DateFormatter().string(from: Date()) }
 
         /// Creates a fixture for inputs that go through the intake.
@@ -58,7 +57,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test func killsLoseNothingAndRepeatNothing() throws {
+        @Test(.needsKafka) func killsLoseNothingAndRepeatNothing() throws {
             var random = TestRandom("killsLoseNothingAndRepeatNothing")
             let fixture = try makeFixture("intake-kills")
             let producer = try fixture.producer()
@@ -87,7 +86,7 @@ extension BrokerTests {
         }
 
         /// Only one of two processes runs the intake. When it is killed, the other takes over.
-        @Test func theIntakeMovesToAnotherProcess() throws {
+        @Test(.needsKafka) func theIntakeMovesToAnotherProcess() throws {
             let fixture = try makeFixture("two-intakes", partitions: 2)
             let configure: (String) -> (inout DaemonFixture.Options) -> Void = { name in
                 { options in
@@ -113,7 +112,7 @@ extension BrokerTests {
 
         /// An invalid record becomes a dead letter that carries the source topic and offset. Tombstones and added
         /// partitions are handled normally.
-        @Test func deadLettersNameTheSourceAndNewPartitionsAreRead() throws {
+        @Test(.needsKafka) func deadLettersNameTheSourceAndNewPartitionsAreRead() throws {
             let fixture = try makeFixture("odd-records", partitions: 2)
             let producer = try fixture.producer()
             let topic = fixture.inputs[0]
@@ -152,7 +151,7 @@ extension BrokerTests {
 
         /// Kafka deletes a group's offsets seven days after its last member leaves. The intake and the shards must
         /// still resume where they stopped.
-        @Test func expiredGroupOffsetsLoseNothing() throws {
+        @Test(.needsKafka) func expiredGroupOffsetsLoseNothing() throws {
             let fixture = try makeFixture("expired-offsets", partitions: 2)
             let producer = try fixture.producer()
             func send(_ numbers: Range<Int>) throws {
@@ -183,7 +182,7 @@ extension BrokerTests {
 
         /// The daemon refuses to use another group's intake topics, which describe other customers. It also refuses to
         /// start if the events topic was deleted, because the intake's state is useless without that topic.
-        @Test func foreignOrDeletedIntakeTopicsAreRefused() throws {
+        @Test(.needsKafka) func foreignOrDeletedIntakeTopicsAreRefused() throws {
             let fixture = try makeFixture("intake-owner", partitions: 2)
             let producer = try fixture.producer()
             try producer.send([NewRecord("c1", click("c1", "e1", now()))], to: fixture.inputs[0])
@@ -199,14 +198,14 @@ extension BrokerTests {
                     .replacing(other.outputs.intake, with: fixture.outputs.intake))
             try foreignDaemon.awaitLog("belongs to the group '\(fixture.group)'")
 
-            try fixture.cluster.delete(fixture.outputs.events)
+            try fixture.brokers.delete(fixture.outputs.events)
             let restarted = try fixture.startDaemon(configure)
             try restarted.awaitLog("was deleted, but '\(fixture.outputs.intake)' shows")
         }
 
         /// Deletes consumer groups, as Kafka does seven days after the last member leaves.
         private func deleteGroups(_ fixture: DaemonFixture, _ groups: [String]) throws {
-            let admin = try KafkaAdmin(fixture.cluster.options)
+            let admin = try fixture.brokers.admin()
             defer { admin.close() }
             for group in groups {
                 try wait(for: "the group to be deleted", seconds: 90) { try admin.delete(group: group) == .done }
@@ -260,7 +259,9 @@ extension BrokerTests {
         /// Without the intake, the shards reject some of this input's records. After the test sets `intake: true` and
         /// replays the dead letters, every record has been counted once. This also holds if the group's offsets have
         /// expired.
-        @Test(arguments: [false, true]) func intakeResumesADirectInputAtTheShardOffsets(offsetsExpired: Bool) throws {
+        @Test(.needsKafka, arguments: [false, true]) func intakeResumesADirectInputAtTheShardOffsets(
+            offsetsExpired: Bool
+        ) throws {
             let shops = ["north", "south"].map { "taken-over.\($0)-\(UUID().uuidString.prefix(6))" }
             let fixture = try DaemonFixture("taken-over", inputs: shops, partitions: 2)
             let producer = try fixture.producer()
@@ -366,7 +367,7 @@ extension BrokerTests {
 
         /// A killed dead-letter replay can leave a transaction open. That transaction hides any events that the intake
         /// writes afterwards, even though the intake has caught up with its sources.
-        @Test func timersWaitWhileAnOpenTransactionHidesEvents() throws {
+        @Test(.needsKafka) func timersWaitWhileAnOpenTransactionHidesEvents() throws {
             let fixture = try makeFixture("hidden", partitions: 1, ladders: ["pulse"])
             let daemon = try fixture.startDaemon(withIdleLadder(fixture, 2)).awaitReady()
             func openTransaction(_ id: String) throws -> TestProducer {
@@ -400,7 +401,7 @@ extension BrokerTests {
 
         /// The intake's watermark is the time up to which it has read every source. The shards rely on the watermark,
         /// so it must not advance past a record in a partition that the intake has not discovered yet.
-        @Test func watermarkDoesNotPassARecordInANewPartition() throws {
+        @Test(.needsKafka) func watermarkDoesNotPassARecordInANewPartition() throws {
             let fixture = try makeFixture("new-partition", partitions: 1, ladders: ["pulse"])
             let daemon = try fixture.startDaemon(withIdleLadder(fixture, 10)).awaitReady()
             let altered = try Kafka.tool(

@@ -4,8 +4,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension BrokerTests {
-    @Suite struct LiveFit {
+extension TransportTests {
+    @Suite(.prefersLog) struct LiveFit {
         @Test func theCockpitAndTheCommandAgree() throws {
             let shop = try ShopWithCockpit("live-fit")
             try shop.simulate(days: 65, customers: 120)

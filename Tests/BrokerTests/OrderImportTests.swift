@@ -3,14 +3,13 @@
 // the statistics estimated from the orders. Some inputs go through the intake, the stage that maps and repartitions
 // records.
 import Foundation
-import KafkaTransport
 import Model
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct OrderImport {
+extension TransportTests {
+    @Suite(.prefersLog) struct OrderImport {
         private func send(_ orders: String, _ config: String, _ options: String...) throws -> Command {
             let folder = try TemporaryFolder()
             let file = try folder.write(orders, to: "orders.csv")
@@ -28,7 +27,7 @@ extension BrokerTests {
             let folder = try TemporaryFolder()
             let config = try folder.write(
                 """
-                kafka: { bootstrap: "\(fixture.cluster.bootstrap)" }
+                \(fixture.storeYAML())
                 inputs: [ { topic: \(topic) } ]
                 money: { currency: EUR, rates: { USD: "0.90" } }
                 """, to: "rfmd.yaml")
@@ -62,7 +61,7 @@ extension BrokerTests {
             options.extraYAML = "money: { currency: EUR }"
         }
 
-        @Test(arguments: [true, false]) func aFitOnTheImportEmitsNoEvents(isRunning: Bool) throws {
+        @Test(.needsKafka, arguments: [true, false]) func aFitOnTheImportEmitsNoEvents(isRunning: Bool) throws {
             let fixture = try DaemonFixture("import-fit", partitions: 3)
             let folder = try TemporaryFolder()
             let config = try folder.write(fixture.yaml(adaptive), to: "rfmd.yaml")
@@ -103,7 +102,9 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test(arguments: [false, true]) func theErrorForAMissingTopicSaysHowToCreateIt(hasIntake: Bool) throws {
+        @Test(.needsKafka, arguments: [false, true]) func theErrorForAMissingTopicSaysHowToCreateIt(hasIntake: Bool)
+            throws
+        {
             let fixture = try DaemonFixture("import-missing", createsInputs: false)
             let folder = try TemporaryFolder()
             let yaml = fixture.yaml {
@@ -265,7 +266,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test func aShopWithATrackerImportsAgainAndAfterARecount() throws {
+        @Test(.needsKafka) func aShopWithATrackerImportsAgainAndAfterARecount() throws {
             let fixture = try DaemonFixture(
                 "tracked", inputs: ["hooks", "clicks"].map { "\($0)-\(UUID().uuidString.prefix(6))" }, partitions: 1)
             fixture.hasIdentity = true
@@ -400,8 +401,7 @@ extension BrokerTests {
             let first = try send(header + "5,71,\(time),30.00\n", daemon.configuration)
             #expect(first.status == 0 && !first.outputText.contains("dlq"), "\(first.errorText)")
             try daemon.stop()
-            let admin = try KafkaAdmin(
-                ClientOptions(bootstrap: fixture.cluster.bootstrap, group: fixture.group, instance: "test"))
+            let admin = try fixture.brokers.admin()
             defer { admin.close() }
             let end = try #require(fixture.read(fixture.outputs.events).last).offset + 1
             try admin.deleteRecords(before: [(TopicPartition(topic: fixture.outputs.events, partition: 0), end)])

@@ -80,7 +80,7 @@ extension TransportTests {
             return try fixture.startDaemon { ($0.instance, $0.extraYAML) = (instance, settings) }.awaitReady()
         }
 
-        @Test(arguments: Transport.available)
+        @Test(arguments: Transport.preferring(.kafka))
         func killsLoseNoActionAndBreakNoGuarantee(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoActionAndBreakNoGuarantee")
             let fixture = try DaemonFixture("playbooks", on: transport)

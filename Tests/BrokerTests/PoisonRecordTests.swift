@@ -6,8 +6,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct PoisonRecords {
+extension TransportTests {
+    @Suite(.prefersLog) struct PoisonRecords {
         private static let noon = 1_735_732_800_000 as Int64
         private static let noonText = "2025-01-01T12:00:00Z"
 
@@ -97,9 +97,9 @@ extension BrokerTests {
 
         /// The records are larger than the fetch size, and also exceed the client's response size limit unless that
         /// limit is raised.
-        @Test func hugeRecordsAreProcessedOrDeadLetteredIntact() throws {
+        @Test(.needsKafka) func hugeRecordsAreProcessedOrDeadLetteredIntact() throws {
             let fixture = try DaemonFixture("large", partitions: 1, createsInputs: false)
-            try fixture.cluster.create(
+            try fixture.brokers.create(
                 fixture.inputs, partitions: 1,
                 configuration: [("max.message.bytes", "19000000"), ("retention.ms", "-1")])
             var random = RandomSource(seed: 7)

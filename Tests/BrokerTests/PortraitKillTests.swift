@@ -52,7 +52,7 @@ extension TransportTests {
             return (records, refused)
         }
 
-        @Test(arguments: Transport.available)
+        @Test(arguments: Transport.preferring(.kafka))
         func killsChangeNoTagAndUndoNoOptOut(on transport: Transport) throws {
             var random = TestRandom("killsChangeNoTagAndUndoNoOptOut")
             let configure: (inout DaemonFixture.Options) -> Void = { $0.extraYAML = PortraitKills.declarations }

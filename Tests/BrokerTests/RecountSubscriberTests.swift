@@ -1,6 +1,5 @@
 // Tests that a subscriber who reads only the events has the right view of every customer after `rfmd recount`.
 import Foundation
-import KafkaTransport
 import SnapshotStore
 import TestSupport
 import Testing
@@ -50,8 +49,8 @@ private struct EventSubscriber {
     }
 }
 
-extension BrokerTests {
-    @Suite final class RecountSubscribers {
+extension TransportTests {
+    @Suite(.prefersLog) final class RecountSubscribers {
         private let fixture: DaemonFixture
         private var subscriber = EventSubscriber()
         private var partitions: Int32 = 2
@@ -146,13 +145,6 @@ extension BrokerTests {
             for name in names { try files.moveItem(at: folder.url("hidden-\(name).away"), to: folder.url(name)) }
         }
 
-        private func expireInput() throws {
-            let admin = try KafkaAdmin(fixture.cluster.options)
-            defer { admin.close() }
-            try admin.deleteRecords(
-                before: (0..<2).map { (TopicPartition(topic: fixture.inputs[0], partition: $0), -1) })
-        }
-
         /// The wrong mapping reads another amount, counts test orders, and takes gifts for merges. The recount also
         /// changes the partition count, and the daemon is killed while it catches up.
         @Test func aCorrectedMappingReachesSubscribersAndKeepsGracePeriodsAndMerges() throws {
@@ -165,7 +157,7 @@ extension BrokerTests {
                 after: expiring + [event("purchase", "waiting", 100), event("refund", "waiting", 90)], daemon)
             try expect(["old": "unknown", "new": "silver"], after: [event("merge", "old", into: "new")], daemon)
             let promised = subscriber.pending["waiting"]
-            try expireInput()
+            try fixture.brokers.expire(fixture.inputs[0])
 
             // Each partition's oldest record says since when the input is complete.
             let crowd = (0..<7_000).map { "c\($0)" }
@@ -224,7 +216,7 @@ extension BrokerTests {
             try daemon.stop()
         }
 
-        @Test func aRestoreAnnouncesTheMergeThatARecountHadUndone() throws {
+        @Test(.needsKafka) func aRestoreAnnouncesTheMergeThatARecountHadUndone() throws {
             fixture.hasIdentity = true
             var daemon = try fixture.startDaemon(configure).awaitReady()
             try expect(
@@ -250,8 +242,8 @@ extension BrokerTests {
             func view(_ value: String) -> [String: String] { Dictionary(uniqueKeysWithValues: ids.map { ($0, value) }) }
             try expect(view("silver"), after: ids.map { event("purchase", $0, 90) }, daemon)
             try daemon.stop()
-            try fixture.cluster.delete(fixture.inputs[0])
-            try fixture.cluster.create(fixture.inputs, partitions: 2, configuration: [("retention.ms", "-1")])
+            try fixture.brokers.delete(fixture.inputs[0])
+            try fixture.brokers.create(fixture.inputs, partitions: 2, configuration: [("retention.ms", "-1")])
             try withoutSnapshots(ofShard: 0) {
                 let refusal = try recount("--keep-orders", status: 1)
                 #expect(refusal.contains("was recreated: it holds no records"), "\(refusal)")
@@ -260,7 +252,7 @@ extension BrokerTests {
             #expect(try recount(status: 1).contains("run 'rfmd restore'"))
 
             // The journal is lost too, so the snapshots and the event topics say what subscribers know.
-            try fixture.cluster.delete(fixture.outputs.journal)
+            try fixture.brokers.delete(fixture.outputs.journal)
             try recount("--accept-loss")
             daemon = try fixture.startDaemon(configure).awaitReady()
             try expect(view("silver pending"), daemon)

@@ -132,8 +132,8 @@ private final class OpenWatch {
     }
 }
 
-extension BrokerTests {
-    @Suite struct RequestCanaries {
+extension TransportTests {
+    @Suite(.prefersLog) struct RequestCanaries {
         /// Starts a cockpit whose own file holds secrets too, and returns once it has the shop's state.
         private func startCockpit(of shop: ShopWithCockpit, credentials: String) throws -> DaemonProcess {
             let yaml =

@@ -3,14 +3,13 @@
 // A move looks like a lost folder, but must lose no access.
 import Codec
 import Foundation
-import KafkaTransport
 import Model
 import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct RestoreAccidents {
+extension TransportTests {
+    @Suite(.prefersLog) struct RestoreAccidents {
         private let fixture: DaemonFixture
         private let files: TemporaryFolder
         private var backup: String { files.url("night.rfmbackup").path }
@@ -193,7 +192,7 @@ extension BrokerTests {
         }
 
         /// Only the cockpit's folder survives. "known" is a customer of the backup, and "late" is not.
-        @Test func aLostClusterNamesItsPausesAndRepeatsNoRecordedAction() throws {
+        @Test(.needsKafka) func aLostClusterNamesItsPausesAndRepeatsNoRecordedAction() throws {
             var daemon = try DaemonProcess(yaml).awaitReady()
             let cockpit = try startCockpit()
             try send("purchase", "known", day: 0, to: daemon)
@@ -208,12 +207,12 @@ extension BrokerTests {
             #expect(try contacted() == ["known", "late"])
             for process in [cockpit, daemon] { try process.stop() }
 
-            let admin = try KafkaAdmin(fixture.cluster.options)
+            let admin = try fixture.brokers.admin()
             defer { admin.close() }
             func topics() throws -> [String] { try admin.topics().keys.filter { $0.hasPrefix("\(fixture.name).") } }
             try admin.delete(topics())
             try wait(for: "the loss of the topics") { try topics().isEmpty }
-            try fixture.cluster.create(fixture.inputs, partitions: 1, configuration: [("retention.ms", "-1")])
+            try fixture.brokers.create(fixture.inputs, partitions: 1, configuration: [("retention.ms", "-1")])
             try FileManager.default.removeItem(at: fixture.folder.url)
             let plan = try rfmd("restore", backup, "--yes", "--accept-loss")
             let warnings = [

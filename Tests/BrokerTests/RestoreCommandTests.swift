@@ -1,7 +1,6 @@
 // Tests `rfmd restore`: its refusals, and that neither the gap nor an interruption loses or repeats anything.
 import Codec
 import Foundation
-import KafkaTransport
 import Model
 import TestSupport
 import Testing
@@ -92,8 +91,8 @@ private final class Shop {
     }
 }
 
-extension BrokerTests {
-    @Suite struct RestoreCommand {
+extension TransportTests {
+    @Suite(.prefersLog) struct RestoreCommand {
         @Test func aDirectInputIsRestoredOnlyAfterEveryCheck() throws {
             let shop = try Shop("restored")
             var daemon = try shop.start()
@@ -122,7 +121,7 @@ extension BrokerTests {
             #expect(try shop.announced() == announced)
 
             let input = shop.fixture.inputs[0]
-            let admin = try KafkaAdmin(shop.fixture.cluster.options)
+            let admin = try shop.fixture.brokers.admin()
             try admin.grow(input, to: 3)
             #expect(try shop.rfmd("restore", shop.backup, "--yes", status: 1).contains("set intake: true"))
             let ends = try shop.fixture.read(input).map { ($0.partition, $0.offset + 1) }
@@ -198,11 +197,11 @@ extension BrokerTests {
             try shop.fixture.awaitDrained(daemon, group: "\(shop.fixture.group)-intake")
             try daemon.stop()
 
-            try shop.fixture.cluster.delete(shop.fixture.outputs.events)
+            try shop.fixture.brokers.delete(shop.fixture.outputs.events)
             #expect(try shop.rfmd("restore", shop.backup, "--dry-run").contains("repeat any 'rfmd import --send'"))
         }
 
-        @Test func mergesAndErasuresOfTheGapSurviveARepartitioning() throws {
+        @Test(.needsKafka) func mergesAndErasuresOfTheGapSurviveARepartitioning() throws {
             let shop = try Shop("regrown", "partitions: 2\nidentity: {}\nerasure: {}")
             shop.fixture.hasProfiles = true
             var daemon = try shop.start()
@@ -240,7 +239,7 @@ extension BrokerTests {
             shop.features.replace("partitions: 3", with: "partitions: 4")
 
             // A deleted topic is filled again, and with erasure one that is switched off is emptied.
-            try shop.fixture.cluster.delete(profiles)
+            try shop.fixture.brokers.delete(profiles)
             for rows: Set in [["b 2", "c 1"], []] {
                 shop.fixture.hasProfiles = !rows.isEmpty
                 daemon = try shop.start()

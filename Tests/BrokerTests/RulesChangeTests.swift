@@ -7,8 +7,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct RulesChanges {
+extension TransportTests {
+    @Suite(.prefersLog) struct RulesChanges {
         private static let rulesWithWarning = """
             warnings:
               - { name: big, severity: low, when: "spend_total >= 10" }
@@ -21,7 +21,7 @@ extension BrokerTests {
                   - { name: ordinary }
             """
 
-        @Test func restartActivatesNewRulesInTheirOwnJournalSlice() throws {
+        @Test(.needsKafka) func restartActivatesNewRulesInTheirOwnJournalSlice() throws {
             let added = "added-\(UUID().uuidString.lowercased())"
             let fixture = try DaemonFixture("rules")
             let producer = try fixture.producer()
@@ -56,7 +56,7 @@ extension BrokerTests {
             #expect(installs.allSatisfy { $0.ranges.allSatisfy(\.isEmpty) })
 
             // A new input is read from its log start offset.
-            try fixture.cluster.create([added], partitions: fixture.partitions, configuration: [("retention.ms", "-1")])
+            try fixture.brokers.create([added], partitions: fixture.partitions, configuration: [("retention.ms", "-1")])
             try producer.send(
                 (0..<50).map {
                     NewRecord(

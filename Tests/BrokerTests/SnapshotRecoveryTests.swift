@@ -5,8 +5,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct SnapshotRecovery {
+extension TransportTests {
+    @Suite(.prefersLog) struct SnapshotRecovery {
         private func startAndProcess(
             _ fixture: DaemonFixture, _ generator: inout EventGenerator, _ count: Int, snapshotEvery: String
         )

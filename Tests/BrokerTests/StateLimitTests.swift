@@ -7,8 +7,8 @@ import TestSupport
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct StateLimit {
+extension TransportTests {
+    @Suite(.prefersLog) struct StateLimit {
         /// 2025-01-01, in milliseconds since the epoch.
         private static let start: Int64 = 1_735_689_600_000
         private static let limits = "limits: { customers_per_shard: 6000, bytes_per_shard: 1MiB }"

@@ -27,7 +27,7 @@ extension TransportTests {
             }
         }
 
-        @Test(arguments: Transport.available)
+        @Test(arguments: Transport.preferring(.kafka))
         func killsLoseNoClickAndAnnounceNoVisitor(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoClickAndAnnounceNoVisitor")
             let (fixture, files) = (try DaemonFixture("visitors", on: transport, partitions: 1), try TemporaryFolder())

@@ -4,8 +4,8 @@ import Foundation
 import Testing
 import Worker
 
-extension BrokerTests {
-    @Suite struct WallClockTime {
+extension TransportTests {
+    @Suite(.prefersLog) struct WallClockTime {
         private func now() -> String { ISO8601DateFormatter().string(from: Date()) }
 
         @Test func backfillChangesStateAndEmitsNothing() throws {
@@ -39,7 +39,7 @@ extension BrokerTests {
             try Auditor(fixture).run(collector)
         }
 
-        @Test func deadlinesFireWithinASecondWithoutInput() throws {
+        @Test(.needsKafka) func deadlinesFireWithinASecondWithoutInput() throws {
             let fixture = try DaemonFixture("no-input", partitions: 2, ladders: ["pulse"])
             let daemon = try fixture.startDaemon {
                 $0.clock = "wall"
@@ -89,7 +89,7 @@ extension BrokerTests {
             return slowest
         }
 
-        @Test(arguments: [true, false])
+        @Test(.needsKafka, arguments: [true, false])
         func openInputTransactionBlocksOnlyItsOwnShard(commits: Bool) throws {
             let fixture = try DaemonFixture("open", partitions: 2, ladders: ["pulse"])
             let producer = try fixture.producer()

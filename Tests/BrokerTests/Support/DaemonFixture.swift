@@ -77,7 +77,7 @@ final class DaemonFixture {
 
     /// If `createsInputs` is true, creates any missing `inputs` as topics with unlimited retention.
     convenience init(
-        _ label: String, on transport: Transport = .kafka, cluster: TestCluster? = nil, inputs: [String]? = nil,
+        _ label: String, on transport: Transport = .current, cluster: TestCluster? = nil, inputs: [String]? = nil,
         partitions: Int32 = 2, ladders: [String] = [], createsInputs: Bool = true
     ) throws {
         let store = try cluster.map(TopicStore.kafka) ?? TopicStore(transport)
@@ -152,7 +152,8 @@ final class DaemonFixture {
             """
     }
 
-    private func storeYAML(_ options: Options) -> String {
+    /// Returns the settings that say where the topics are.
+    func storeYAML(_ options: Options = Options()) -> String {
         let group = options.group ?? group
         if brokers.isEmbedded { return "data: \(brokers.address)\nkafka: { group: \(group) }" }
         let properties = options.properties.map { "\($0.0): \"\($0.1)\"" }.joined(separator: ", ")

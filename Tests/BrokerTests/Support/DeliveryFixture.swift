@@ -31,7 +31,7 @@ final class DeliveryFixture {
     /// Creates the output topics, so that the test can write events to them directly.
     convenience init(_ label: String, partitions: Int32 = 2, _ kinds: [String: String]) throws {
         let topics = try DaemonFixture(label, partitions: partitions)
-        try topics.cluster.create(topics.eventTopics, partitions: partitions)
+        try topics.brokers.create(topics.eventTopics, partitions: partitions)
         try self.init(topics, kinds)
     }
 

@@ -1,7 +1,6 @@
 // A test shop that runs on event time by default, with a daemon and a cockpit. The cockpit serves the dashboard from
 // its own copy of the daemon's state. The fixture also computes the state that both processes must eventually reach.
 import Foundation
-import KafkaTransport
 import TestSupport
 import Worker
 
@@ -48,7 +47,7 @@ final class ShopWithCockpit {
     /// Adds an input that stays empty, but needs the intake (the mapping and repartition stage).
     func addSource() throws {
         let source = "\(fixture.name).source"
-        try fixture.cluster.create([source], partitions: 1)
+        try fixture.brokers.create([source], partitions: 1)
         mappedInputsYAML = """
 
               - topic: \(source)
@@ -136,7 +135,7 @@ final class ShopWithCockpit {
 
     /// Produces events one day at a time until the first batch has been trimmed from every journal partition.
     func awaitTrimmedJournal(_ daemon: DaemonProcess) throws {
-        let reader = try fixture.cluster.reader()
+        let reader = try fixture.brokers.reader()
         defer { reader.close() }
         try wait(for: "the journal to be trimmed", context: daemon.log) {
             try simulate(days: 1)

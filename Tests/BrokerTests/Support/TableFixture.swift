@@ -26,7 +26,7 @@ final class TableFixture {
                 """
     }
 
-    init(on transport: Transport = .kafka) throws {
+    init(on transport: Transport = .current) throws {
         topics = try DaemonFixture("table", on: transport)
         (database, port) = (try TestPostgres(), try TestCluster.freePorts(1)[0])
     }
