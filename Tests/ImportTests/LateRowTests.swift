@@ -10,7 +10,8 @@ import Testing
 @Suite struct LateRowTests {
     /// The even sample has a quarter of these rows.
     static let ordinaryRows = 20_000
-    static let positions = [2, 11_111, ordinaryRows]
+    /// The short form takes the middle, which is not in the even sample.
+    static let positions = TestMode.choose(short: [11_111], long: [2, 11_111, ordinaryRows])
 
     /// Returns a table in which `special` is inserted among the `ordinary` rows at `position`.
     static func table(_ header: String, at position: Int, _ special: [String], _ ordinary: (Int) -> String) -> String {
@@ -154,7 +155,9 @@ import Testing
         #expect(Self.orders(of: "zoe@x.de", in: importer) == ["zoe@x.de 50.00"])
     }
 
-    @Test(arguments: positions.dropLast()) func aRefundRowIsSeenWithItsDistantSale(position: Int) throws {
+    @Test(arguments: positions.filter { $0 < ordinaryRows }) func aRefundRowIsSeenWithItsDistantSale(position: Int)
+        throws
+    {
         let text =
             Self.table("Order ID,Customer ID,Order date,Amount paid,Refund", at: position, ["7,rare,2025-03-14,50.00,"])
         {
