@@ -59,6 +59,7 @@ class Installation(abc.ABC):
         self.former_events: list = []
         # The length of the ERP's log when the sender's queues went back to a backup.
         self.queues_restored_at = 0
+        self.requests: dict[str, list[dict]] = {}
         self.services: dict[str, Service] = {}
         (folder / "rfmd").symlink_to(binary)
         path = [str(folder), os.path.dirname(sys.executable), os.environ["PATH"]]
@@ -268,4 +269,7 @@ class Installation(abc.ABC):
         self.wait("the receivers", lambda: not file.exists())
 
     def received(self, name: str) -> list[dict]:
-        return [json.loads(line) for line in (self.folder / f"{name}.log").read_text().split("\n")[:-1]]
+        """Returns the requests in a receiver's log. A log only grows, so each line is parsed once."""
+        requests = self.requests.setdefault(name, [])
+        requests += map(json.loads, (self.folder / f"{name}.log").read_bytes().split(b"\n")[len(requests):-1])
+        return list(requests)

@@ -4,17 +4,28 @@
 // The seeds run in this process, in a debug build, which checks arithmetic, exclusive access and assertions throughout
 // the daemon. `make simulate` runs many more seeds on the release build.
 import Foundation
+import Synchronization
 import TestSupport
 import Testing
 
 @testable import Simulator
 
 @Suite struct SeedTests {
+    private static let outcomes = Mutex<[UInt64: Outcome]>([:])
+
+    /// Runs a seed only once, although the ranges of several tests overlap.
+    private func outcome(of seed: UInt64) -> Outcome {
+        if let known = Self.outcomes.withLock({ $0[seed] }) { return known }
+        let outcome = Simulation.run(seed)
+        Self.outcomes.withLock { $0[seed] = outcome }
+        return outcome
+    }
+
     /// `everyKindOfFaultOccurs` checks the first 90 seeds.
     @Test(arguments: [UInt64](9..<TestMode.choose(short: 10, long: 100))) func guaranteesHoldForEverySeed(block: UInt64)
     {
         for seed in block * 10 + 1...block * 10 + 10 {
-            let outcome = Simulation.run(seed)
+            let outcome = outcome(of: seed)
             #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
             #expect(outcome.statistics.steps > 0)
         }
@@ -75,7 +86,7 @@ import Testing
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
         for seed: UInt64 in 1...90 {
-            let outcome = Simulation.run(seed)
+            let outcome = outcome(of: seed)
             #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
             all.add(outcome.statistics)
         }
@@ -100,7 +111,7 @@ import Testing
     @Test func waiversLeaveEnoughOfTheRestoresChecked() {
         var all = Statistics()
         for seed in (1...).lazy.filter(RestoreDrill.isEnabled).prefix(50) {
-            let outcome = Simulation.run(seed)
+            let outcome = outcome(of: seed)
             #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
             all.add(outcome.statistics)
         }

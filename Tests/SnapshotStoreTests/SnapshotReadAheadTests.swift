@@ -13,15 +13,16 @@ import Worker
     let folder: TestFolder
     let original = identity(batch: 4)
     /// 40 chunks of 512 KiB, which are incompressible once scrambled. That is far more than the read-ahead limit.
-    let chunks: [[UInt8]]
+    let chunks = Self.scrambledChunks
+    private static let scrambledChunks: [[UInt8]] = {
+        var random = RandomSource(seed: 5)
+        let bytes = random.bytes(64 << 10)
+        return (0..<40).map { index in scrambled((0..<8).flatMap { _ in bytes }.map { $0 &+ UInt8(index) }) }
+    }()
 
     init() throws {
         folder = try TestFolder()
-        var random = RandomSource(seed: 5)
-        let bytes = random.bytes(64 << 10)
-        chunks = (0..<40).map { index in (0..<8).flatMap { _ in bytes }.map { $0 &+ UInt8(index) } }
-        try FileSnapshotStorage(folder: folder.path, instance: "one")
-            .publish(original, chunks.map { SnapshotReadAheadTests.scrambled($0) })
+        try FileSnapshotStorage(folder: folder.path, instance: "one").publish(original, chunks)
     }
 
     /// Scrambles `bytes`, because repeated data would compress.
@@ -135,7 +136,7 @@ import Worker
             return
         }
         #expect(reason.hasPrefix("a chunk does not match its checksum"))
-        #expect(seen == chunks[..<damaged].map { SnapshotReadAheadTests.scrambled($0) })
+        #expect(seen == Array(chunks[..<damaged]))
         expectAllEnded(counters)
     }
 

@@ -83,7 +83,7 @@ import Testing
             + Repository.files("Tests", suffixes: [".swift"])
         {
             let text = try Repository.text(path)
-            for word in banned { #expect(!text.contains(word), "\(path) contains '\(word)'") }
+            for word in banned { #expect(!text.containsBytes(of: word), "\(path) contains '\(word)'") }
         }
     }
 
@@ -92,10 +92,12 @@ import Testing
         let files =
             try Repository.files("Sources", suffixes: [".swift", ".h", ".cpp"])
             + Repository.files("Tests", suffixes: [".swift", ".py"]) + Repository.files("docs", suffixes: [".md"])
-        let externalDocument = try Regex("\\b" + "DESI" + "GN\\b")
+        let name = "DESI" + "GN"
+        let externalDocument = try Regex("\\b\(name)\\b")
         for path in files {
+            let text = try Repository.text(path)
             #expect(
-                try Repository.text(path).firstMatch(of: externalDocument) == nil,
+                !text.containsBytes(of: name) || text.firstMatch(of: externalDocument) == nil,
                 "\(path) refers to a document outside the repository")
         }
     }

@@ -99,7 +99,7 @@ import Testing
             for quotation in quotations(in: cell) {
                 for part in quotation.split(separator: "…") {
                     let text = part.trimmingCharacters(in: .whitespaces)
-                    let isFound = text.isEmpty || sourceText.contains(text)
+                    let isFound = text.isEmpty || sourceText.containsBytes(of: text)
                     #expect(isFound, "no message contains '\(text)'")
                 }
             }
