@@ -17,6 +17,7 @@ import moves
 import scenes
 import trade
 from audit import Audit
+from call_checks import Called
 from delivery_checks import taken
 from installation import KAFKA_HOME, Installation
 from ledger import Ledger
@@ -152,10 +153,11 @@ def lose_data_folder(site: ServedInstallation, shop: Shop, audit: Audit, size: i
     audit()
 
 
-def survive(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
+def survive(site: Installation, shop: Shop, audit: Audit, size: int, called: Called) -> None:
     subscriber = Subscriber(site, shop.ledger)
     audit.checks += [subscriber.told_once, subscriber.erasures]
     back_up(site, shop)
+    called.merge_and_erase(shop)
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
     shop.note_erasure(person := trade.someone(shop), "erased by command")

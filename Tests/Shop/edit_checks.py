@@ -1,4 +1,4 @@
-"""A manager saves a segment, turns it into a tag, and sends one-off campaigns.
+"""A manager undoes a mistake, saves a segment, turns it into a tag, and sends one-off campaigns.
 
 No later kill, recount or restore may lose any of them, or send a campaign again."""
 
@@ -7,19 +7,27 @@ import json
 import urllib.parse
 from collections.abc import Iterator
 
+import trade
 from audit import Audit
+from delivery_checks import taken
 from installation import Installation
 from ledger import Ledger, Person
 from processes import request
 from scenes import bucket
 from shop import Shop
-from state_checks import customers
+from state_checks import customers, purchases
+from storm import strike
 
 POUNDS = 1_500
 NAME, TAG, RULE = "大客户 & friends", "key_account", f"spend_total >= {POUNDS}"
 # The least spend for each campaign. The last reaches some for the first time, so that the cap cannot hide a repeat.
 CAMPAIGNS = {"sale_1": 2_500, "sale_2": 2_000, "sale_3": 1_250}
 HOLDOUT = 0.25
+# The form makes this campaign, which has a discount code for each variant.
+WITH_VARIANTS, CODES = "sale_3", {"A": "TEN", "B": "FREE_SHIPPING"}
+AUTHOR = "token:li"
+# Two edits and their undos, the tag, and the campaigns.
+REVISIONS = 5 + len(CAMPAIGNS)
 
 
 def spenders(ledger: Ledger, pounds: int) -> list[Person]:
@@ -42,15 +50,45 @@ def post(site: Installation, path: str, body: dict, **parameters: object) -> Non
         site.report.add("edits", [f"{path} answered {status}: {text}"])
 
 
-def edit(site: Installation) -> None:
+def publish(site: Installation, **draft: object) -> None:
+    revision = json.loads(site.cockpit("/v1/edits"))["revision"]
+    post(site, "/v1/edits", {"revision": revision, "confirm": True} | draft)
+    site.wait("the edit to be in force", lambda: json.loads(site.cockpit("/v1/edits"))["settled"])
+
+
+def allow_edits(site: Installation) -> None:
     site.report.begin("Edit in the cockpit")
     site.configure({"cockpit": site.settings["cockpit"] | {"editing": True}})
     site.restart("daemon", "sender", "cockpit")
     site.settle()
     site.run("rfmd cockpit token create li --role manager --config shop.yaml > li.token")
+
+
+def undo_mistake(site: Installation, shop: Shop, audit: Audit) -> None:
+    """A threshold loses a zero. The ledger never hears of it, and must agree again after the undo.
+
+    For this scene, the ladder gets a grace period, which would keep the mistaken tiers unless the undo restores."""
+    site.report.begin("Undo a mistaken threshold")
+    ladder = json.dumps(site.settings["ladders"][0] | {"grace": "30d"})
+    for text in ladder, ladder.replace(">= 1000", ">= 100"):
+        publish(site, changes=[{"kind": "ladder", "name": "tier", "definition": json.loads(text)}])
+    if not any(purchases(site, shop.ledger)):
+        site.report.add("undo", ["the mistake has moved nobody"])
+    # One of the two earns the tier meanwhile, and the other gets it only by the mistake.
+    for pence in 1000_00, 100_00:
+        shop.buy(shop.register(shop.guest()), pence=pence)
+    shop.buy(trade.someone(shop))
+    site.settle()
+    strike(site, *site.processes("daemon"), 0)
+    site.settle()
+    publish(site, undo=2)
+    audit.only(purchases)
+    publish(site, undo=1)
+
+
+def save_segment(site: Installation) -> None:
     post(site, "/v1/segments", {}, name=NAME, where=RULE)
-    post(site, "/v1/edits", {"revision": 0, "confirm": True, "changes": [
-        {"kind": "tag", "name": TAG, "definition": {"name": TAG, "when": RULE}}]})
+    publish(site, changes=[{"kind": "tag", "name": TAG, "definition": {"name": TAG, "when": RULE}}])
 
 
 def note_campaigns(ledger: Ledger, cap: int) -> dict[str, list[Person]]:
@@ -60,6 +98,8 @@ def note_campaigns(ledger: Ledger, cap: int) -> dict[str, list[Person]]:
     for name, pounds in CAMPAIGNS.items():
         for person in spenders(ledger, pounds):
             entries[person] += 1
+            if name == WITH_VARIANTS:
+                ledger.offers[person.email] = CODES["A" if bucket("arm", name, person.id) < 5_000 else "B"]
             if not ledger.may_contact(person):
                 outcomes["refused"].append(person)
             elif entries[person] > cap:
@@ -77,7 +117,13 @@ def note_campaigns(ledger: Ledger, cap: int) -> dict[str, list[Person]]:
 def send_campaigns(site: Installation, shop: Shop, audit: Audit) -> None:
     site.report.begin("Send one-off campaigns")
     for name, pounds in CAMPAIGNS.items():
-        post(site, "/v1/campaigns", {}, name=name, where=f"spend_total >= {pounds}", holdout=HOLDOUT, to="klaviyo")
+        rule = f"spend_total >= {pounds}"
+        if name == WITH_VARIANTS:
+            publish(site, changes=[{"kind": "playbook", "definition": {
+                "with": {"label": name}, "trigger": {"once": "now"}, "when": rule, "to": "klaviyo",
+                "holdout": f"{HOLDOUT:.0%}", "arms": [{"name": arm, "with": {"code": CODES[arm]}} for arm in CODES]}}])
+        else:
+            post(site, "/v1/campaigns", {}, name=name, where=rule, holdout=HOLDOUT, to="klaviyo")
     outcomes = note_campaigns(shop.ledger, site.settings["contact"]["at_most"]["times"])
     site.report.note(", ".join(f"{len(people)} {outcome}" for outcome, people in outcomes.items()))
     site.report.add("campaigns", [f"nobody is {outcome}" for outcome, people in outcomes.items() if not people])
@@ -92,12 +138,25 @@ def send_campaigns(site: Installation, shop: Shop, audit: Audit) -> None:
         shop.buy(latecomer)
 
 
+def offers(site: Installation, ledger: Ledger) -> Iterator[str]:
+    """Each recipient gets the code of their own variant, and both variants are sent."""
+    codes = set()
+    for event in taken(site, "klaviyo", "events"):
+        properties, address = json.loads(event["body"])["properties"], event["customer"].lower()
+        if properties.get("playbook") == WITH_VARIANTS:
+            codes.add(code := properties.get("with_code"))
+            if code != ledger.offers.get(address):
+                yield f"{address} got the code {code}, not {ledger.offers.get(address)}"
+    if codes != set(CODES.values()):
+        yield f"the codes that were sent are {codes}"
+
+
 def edits(site: Installation, ledger: Ledger) -> Iterator[str]:
     segments = [(each["name"], each["where"]) for each in json.loads(site.cockpit("/v1/segments"))["segments"]]
     if segments != [(NAME, RULE)]:
         yield f"the segments are {segments}"
     history = [(each["revision"], each["author"]) for each in json.loads(site.cockpit("/v1/edits"))["history"]]
-    if history != [(number, "token:li") for number in range(1 + len(CAMPAIGNS), 0, -1)]:
+    if history != [(number, AUTHOR) for number in range(REVISIONS, 0, -1)]:
         yield f"the revisions are {history}"
     wanted = {each.id for each in spenders(ledger, POUNDS)}
     found = {name for name, row in customers(site).items() if TAG in row["tags"]}

@@ -43,6 +43,8 @@ class Person:
     # What they did, for the report of a disagreement.
     story: list[str] = dataclasses.field(default_factory=list)
     orders: list[Order] = dataclasses.field(default_factory=list)
+    # What a manager wrote down about their calls.
+    notes: list[str] = dataclasses.field(default_factory=list)
     # Shopify's own flag stays on if they opt out elsewhere.
     subscribed_in_shopify: bool = True
 
@@ -69,6 +71,8 @@ class Ledger:
         self.visitors: set[str] = set()
         # The playbook and the address of each mail that must go out, once.
         self.mails: set[tuple[str, str]] = set()
+        # The discount code that the campaign with variants has for each address.
+        self.offers: dict[str, str] = {}
         # A change to an order left these people silent for 60 days. Their win-back may fall within the run.
         self.possible_mails: set[tuple[str, str]] = set()
         # The addresses of a scene that missed its time. Their mails are not judged.

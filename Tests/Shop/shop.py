@@ -46,6 +46,7 @@ class Shop:
     def merge(self, deleted: Person, kept: Person) -> None:
         kept.story.append(f"took over {deleted.id}")
         kept.orders += deleted.orders
+        kept.notes += deleted.notes
         self.ledger.people.remove(deleted)
         self.webhooks.shopify("customers/merge", shopify.merge(deleted, kept))
 

@@ -13,6 +13,7 @@ import tempfile
 import time
 import traceback
 
+import call_checks
 import crm
 import delivery_checks
 import disasters
@@ -146,8 +147,13 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         site.snapshots = {"every": "15s"}
     site.open()
     go_live(site, shop, audit, size)
-    edit_checks.edit(site)
-    audit.checks.append(edit_checks.edits)
+    edit_checks.allow_edits(site)
+    edit_checks.undo_mistake(site, shop, audit)
+    edit_checks.save_segment(site)
+    # The first group merges and is erased now, and the second after the backup.
+    first, second = (call_checks.call(site, shop, audit) for _ in range(2))
+    first.merge_and_erase(shop)
+    audit.checks += [edit_checks.edits, edit_checks.offers, call_checks.notes]
     crm.withdraw(site, shop, audit)
     crm.rename(site, shop, audit)
     audit.checks.append(crm.crm_messages)
@@ -158,7 +164,7 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         kill_each(site, shop)
     audit()
     change_and_repair(site, shop, audit, size)
-    disasters.survive(site, shop, audit, size)
+    disasters.survive(site, shop, audit, size, second)
     site.report.add("page", [f"the story leaves out '{step}'" for step in site.page.unread])
     site.report.begin(f"The end: {len(shop.ledger.buyers())} buyers, {len(site.received('erp'))} webhook requests")
 
