@@ -270,6 +270,34 @@ import Testing
         #expect((churn.number("previous") == nil) == (grace > 0))
     }
 
+    /// The import was on 7 December. Nobody became lost in the next 30 days, and three customers a day have since. Only
+    /// in a shop without a grace period is that a rise.
+    @Test(arguments: [Int64(0), 30]) func theGracePeriodAfterAnImportIsNoBaselineForChurn(grace: Int64) throws {
+        let shop = try Shop(grace: grace * Self.day)
+        shop.receive(orders(days: 300, customers: 0..<600), atOnce: true, until: Self.now - 80 * Self.day)
+        shop.reconstruct()
+        shop.receive([], atOnce: true)
+        var batch = HistoryBatch()
+        batch.changes = (0..<Int64(147)).map { index in
+            let day = Self.today - 49 + index / 3
+            return Change(
+                at: day * Self.day, day: day, customer: Array("c\(index)".utf8), kind: .rung, subject: "tier",
+                from: "recent", to: "lost", cause: .event, version: "v1")
+        }
+        try shop.store.write(batch)
+        let (counts, zone): (HistoryStore.Counts, _) = (["recent": 300, "lost": 300], shop.version.zone)
+        try shop.store.fillInRungCounts("tier", backTo: Self.today - 80, from: Self.today, counts, endOf: zone.end)
+        let alerts = try shop.json("/v1/overview").objects("alerts").map { $0.string("id") }
+        #expect(alerts.contains("churn") == (grace == 0))
+
+        /// Counts the percentages in the report's row, which are the month's and the previous month's.
+        func churnRates(in month: String) throws -> Int {
+            let lines = try TestShop(shop.cockpit).text("/v1/report", ["month": month]).split(separator: "<tr>")
+            return lines.first { $0.contains(">Churn rate<") }?.prefix { $0 != "\n" }.count { $0 == "%" } ?? 0
+        }
+        #expect(try ["2026-01", "2026-02"].map(churnRates) == (grace == 0 ? [2, 2] : [0, 1]))
+    }
+
     @Test func aRefundEventMarksThePastAsEstimated() throws {
         let (events, shop) = (orders(days: 200), try Shop())
         shop.receive(events + [(.refund, events[0].customer, Self.now - Self.day, events[0].order)], atOnce: true)

@@ -99,6 +99,27 @@ import Testing
         let change = try shop.json("/v1/overview")["change"] as? [String: Any]
         let cause = (change?["causes"] as? [[String: Any]])?.first { $0["value"] as? String == "store" }
         #expect(cause?["leading"] as? Bool == true, "\(change ?? [:])")
+
+        // A segment of those who have not ordered for 30 days has lost its revenue by definition, which is no news.
+        let rule = "recency%3E=30%26%26tier%20in%20[%22high_value%22,%22potential%22]"
+        let silent = try #require(try shop.json("/v1/overview?where=\(rule)")["change"] as? [String: Any])
+        #expect(silent["growth"] as? Double ?? 0 < -0.8 && (silent["headline"] as? [Any])?.isEmpty == true)
+        try checkPreviewOfTopTenth(shop)
+    }
+
+    /// A top tier of "the top 10 %" previews 16 %, and has 23 % right after the change. The preview must explain both.
+    private func checkPreviewOfTopTenth(_ shop: RunningExplorer) throws {
+        let top = try #require(try shop.rows("/v1/rules", "ladders").first?["rungs"] as? [[String: Any]])
+            .first { $0["rung"] as? String == "high_value" }
+        let rule = try #require(top?["expression"] as? String).replacing(", 80)", with: ", 90)")
+        let preview = try shop.json("/v1/rules/preview", post: #"{"ladders":{"tier":{"high_value":"\#(rule)"}}}"#)
+        let kept = try #require((preview["kept"] as? [[String: Any]])?.first { $0["rung"] as? String == "high_value" })
+        let moves = preview["moves"] as? [[String: Any]] ?? []
+        let waiting = moves.filter { $0["from"] as? String == "high_value" && $0["effective_at"] is String }
+        let counts = ["by_margin", "by_hold", "by_grace"].map { kept[$0] } + waiting.map { $0["customers"] }
+        let qualifying = counts.reduce(top?["customers"] as? Int ?? 0) { $0 - ($1 as? Int ?? 0) }
+        let share = Double(qualifying) / Double(preview["customers"] as? Int ?? 0)
+        #expect(abs(share - 0.1) < 0.01, "\(share), \(counts)")
     }
 
     @Test func newcomersArriveAndRevenueGrowsGently() throws {

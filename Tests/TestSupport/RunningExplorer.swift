@@ -29,17 +29,19 @@ package final class RunningExplorer {
         import http.cookiejar, sys, urllib.request
         browser = urllib.request.build_opener(urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar()))
         browser.open(sys.argv[1])
-        sys.stdout.buffer.write(browser.open(sys.argv[1].split("/enter")[0] + sys.argv[2]).read())
+        origin = sys.argv[1].split("/enter")[0]
+        request = urllib.request.Request(origin + sys.argv[2], sys.argv[3].encode() or None, {"Origin": origin})
+        sys.stdout.buffer.write(browser.open(request).read())
         """
 
-    package func text(_ path: String) throws -> String {
-        let run = try Command.run("python3", ["-c", RunningExplorer.client, link ?? "", path])
+    package func text(_ path: String, post body: String = "") throws -> String {
+        let run = try Command.run("python3", ["-c", RunningExplorer.client, link ?? "", path, body])
         if run.status != 0 { throw Command.Failure(description: "\(path): \(run.errorText.suffix(300))") }
         return run.outputText
     }
 
-    package func json(_ path: String) throws -> JSON {
-        try JSONSerialization.jsonObject(with: Data(try text(path).utf8)) as? JSON ?? [:]
+    package func json(_ path: String, post body: String = "") throws -> JSON {
+        try JSONSerialization.jsonObject(with: Data(try text(path, post: body).utf8)) as? JSON ?? [:]
     }
 
     /// Returns the array of objects under `key` in the JSON response.
