@@ -285,6 +285,17 @@ import Testing
         withKnownIssue("a stranger's grant is dropped") { #expect(bea == "granted") }
     }
 
+    /// Ann has taken over the browser in which Bea gave her address. If that address remains, its refusal reaches Ann.
+    @Test func anErasureRemovesTheAddressFromASharedBrowser() throws {
+        let bea = Self.account.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
+        let erasure = #"{"type":"delete","messageId":"mNUMBER","timestamp":DAY,"userId":"8"}"#
+        let unsubscribe = Self.call(
+            "", type: #""type":"track","event":"Unsubscribed","properties":{"email":"\#(Self.bea)"}"#)
+        let records = [bea, Self.agreedAccount, Self.call(#""email":"\#(Self.bea)""#), Self.link, erasure, unsubscribe]
+        let ann = try consents("rudderstack", records, settings: "identity: {}\nerasure: {}").last
+        withKnownIssue("an erasure reaches only the customer's own ids") { #expect(ann == "granted") }
+    }
+
     /// If the account had the digest of Bea's address, which her erasure would not remove, it would gain her grant here.
     @Test func anAccountKeepsNothingOfAStrangersSignUp() throws {
         let move = Self.account.replacing(Self.ann, with: Self.bea)
