@@ -19,6 +19,10 @@ TEST_PACKAGES += libc-ares2 libevent-2.1-7
 # Java is needed only to start a Kafka broker, and to compile a topic policy for it.
 JAVA_PACKAGES := $(if $(KAFKA_HOME),$(shell command -v javac >/dev/null 2>&1 || echo default-jdk-headless))
 
+# Makes a debug build with these options. The package manager asks for incremental compilation, which Package.swift turns off,
+# and no flag keeps the compiler from remarking on that for every module.
+debug-build = set -o pipefail; swift build $(1) 2>&1 | sed -u '/^remark: Incremental compilation/d'
+
 # Link-time optimisation of the release build: full (needs 4 GB), thin, or empty. See docs/development/decisions/0023.
 LTO := full
 # The profile for profile-guided optimisation of the release build, or empty.
@@ -51,12 +55,12 @@ run: dev
 	.build/debug/rfmd explore $(OPTIONS) -- "$${FILE/#\~\//$$HOME/}"
 else
 run: packages
-	swift build --product rfmd --scratch-path .build/demo --disable-index-store -Xswiftc -Onone -Xswiftc -Xfrontend -Xswiftc -gnone
+	@$(call debug-build,--product rfmd --scratch-path .build/demo --disable-index-store -Xswiftc -Onone -Xswiftc -Xfrontend -Xswiftc -gnone)
 	.build/demo/debug/rfmd demo $(OPTIONS)
 endif
 
 dev: packages
-	swift build --product rfmd
+	@$(call debug-build,--product rfmd)
 
 build: deps
 	$(RELEASE) --product rfmd
@@ -82,7 +86,7 @@ profile: packages-test
 	mv $(COUNTED)/hot.proftext $(PROFILE)
 
 build-tests: packages-test
-	swift build --build-tests
+	@$(call debug-build,--build-tests)
 
 # Runs the tests against the development build. Those that need a broker run only if KAFKA_HOME is set.
 RUN_TESTS := python3 Tests/run.py .build/debug/rfmdPackageTests.xctest

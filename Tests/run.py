@@ -65,6 +65,7 @@ class Result(typing.NamedTuple):
     suite: str
     seconds: float
     outcome: str
+    skip_reason: str = ""
 
 
 class Lane:
@@ -113,7 +114,8 @@ class Lane:
         return [
             Result(
                 case.get("classname", "").removeprefix(f"{BROKER}.").removeprefix(f"{TRANSPORT}."), float(case.get("time", "0")),
-                next((child.tag for child in case if child.tag in ("failure", "skipped")), "passed"))
+                next((child.tag for child in case if child.tag in ("failure", "skipped")), "passed"),
+                case.findtext("skipped", ""))
             for case in report.iter("testcase")]
 
 
@@ -135,6 +137,23 @@ class ShopLane(Lane):
         return [Result(self.share.name, self.seconds, "failure" if self.process.returncode else "passed")]
 
 
+# A test that is skipped names one of these in its reason.
+NEEDS = {
+    "KAFKA_HOME": "need a Kafka broker (set KAFKA_HOME)",
+    "RFMD_TEST_DATA": "need real shops' data (set RFMD_TEST_DATA)",
+    "make long": "are slow (make long)",
+    "make test-release": "need the release build (make test-release)",
+}
+
+
+def skips(results: list[Result]) -> str:
+    """One line that says how many tests were skipped, and why."""
+    reasons = collections.Counter(
+        next((text for word, text in NEEDS.items() if word in result.skip_reason), f"because {result.skip_reason}")
+        for result in results if result.outcome == "skipped")
+    return "Skipped tests: " + ("; ".join(f"{count} {reason}" for reason, count in reasons.most_common()) or "none") + "."
+
+
 def table(results: list[Result]) -> None:
     """The suites, the longest first, and how many tests passed."""
     suites: dict[str, list[Result]] = collections.defaultdict(list)
@@ -143,6 +162,7 @@ def table(results: list[Result]) -> None:
     print("seconds  tests  suite")
     for name, tests in sorted(suites.items(), key=lambda suite: -sum(test.seconds for test in suite[1])):
         print(f"{sum(test.seconds for test in tests):7.1f}  {len(tests):5}  {name}")
+    print(skips(results))
     count = collections.Counter(result.outcome for result in results)
     print(f"{count['passed']} passed, {count['failure']} failed, {count['skipped']} skipped")
 
