@@ -31,11 +31,12 @@ import Testing
         #expect(state.split(separator: "\n").count == 2, "eve must be absent, because none of her events is accepted")
     }
 
-    /// The README's commands must be the same as the tutorial's. TutorialTests runs the tutorial's commands, so it then
-    /// covers the README's too.
+    /// The README's commands for Kafka must be the same as the tutorial's. TutorialTests runs the tutorial's commands,
+    /// so it then covers the README's too.
     @Test(arguments: ["README.md", "README.zh-CN.md"])
     func readmeCommandsMatchTheTutorial(_ readme: String) throws {
-        let commands = try Repository.text(readme).matches(of: #/(?m)^\.build/debug/(rfmd [^#\n]*[^#\s])/#)
+        let commands = try Repository.text(readme).matches(
+            of: #/(?m)^(rfmd (?:init|run|import|cockpit) [^#\n]*[^#\s])/#)
         let tutorial = try Repository.text("docs/tutorial.md")
         let steps = tutorial.matches(of: #/(?m)^rfmd (?:init|run|import|cockpit) .*/#)
         #expect(commands.map { String($0.1) } == steps.map { String($0.0) })
