@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 @Suite struct LogCodeDocumentationTests {
-    private static let warningsHeading = "## Warnings and errors"
+    private static let warningsHeadings = ["## Warnings and errors", "## On Kafka"]
     private static let otherCodesHeading = "## Other log codes"
     private static let refusalsHeading = "## Reasons and remedies"
     private static let refusalsPage = "docs/tasks/fix-a-failed-start.md"
@@ -19,6 +19,8 @@ import Testing
             line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
         }
     }
+
+    private func warningRows() throws -> [[String]] { try Self.warningsHeadings.flatMap { try rows(below: $0) } }
 
     /// Returns the parts of a cell that are enclosed in backticks.
     private func quotations(in cell: String) -> [String] { cell.matches(of: /`([^`]+)`/).map { String($0.1) } }
@@ -61,7 +63,7 @@ import Testing
     /// Returns the priority that the page gives for each code.
     private func documentedPriorities() throws -> [String: String] {
         var priorities: [String: String] = [:]
-        for row in try rows(below: LogCodeDocumentationTests.warningsHeading) {
+        for row in try warningRows() {
             let codes = quotations(in: row[0])
             #expect(codes.count == 1, "a row must name exactly one code: \(row[0])")
             #expect(row[1] == "err" || row[1] == "warning", "\(row[0]) is neither an error nor a warning")
@@ -92,7 +94,7 @@ import Testing
 
     @Test func everyQuotedMessageIsInTheSources() throws {
         let sourceText = try sources()
-        let warnings = try rows(below: LogCodeDocumentationTests.warningsHeading).map { $0[2] }
+        let warnings = try warningRows().map { $0[2] }
         let refusals = try rows(below: Self.refusalsHeading, in: Self.refusalsPage).map { $0[0] }
         #expect(warnings.count > 12 && refusals.count > 12)
         for cell in warnings + refusals {
