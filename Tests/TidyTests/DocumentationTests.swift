@@ -169,6 +169,49 @@ import Testing
         #expect(pictures == Set(try Repository.files("docs", suffixes: [".png"])), "a picture is not used")
     }
 
+    @Test func everyLinkToASectionFindsItsHeading() throws {
+        let pages =
+            try Repository.files("docs", suffixes: [".md"]) + ["README.md", "README.zh-CN.md", "CONTRIBUTING.md"]
+        var (anchors, links): (Set<String>, [(page: String, target: String)]) = ([], [])
+        for path in pages {
+            let page = Repository.root.appending(path: path).standardized
+            var isCode = false
+            for line in try Repository.text(path).split(separator: "\n") {
+                if line.hasPrefix("```") { isCode.toggle() }
+                if isCode || !line.contains("#" as Character) && !line.contains("<" as Character) { continue }
+                if let heading = line.wholeMatch(of: /#+ (.*)/)?.1 {
+                    let words = heading.lowercased().filter { $0.isLetter || $0.isNumber || " -_".contains($0) }
+                    anchors.insert("\(page.path)#\(words.replacing(" ", with: "-"))")
+                }
+                anchors.formUnion(line.matches(of: /id="(\w+)"/).map { "\(page.path)#\($0.1)" })
+                for link in line.matches(of: #/\]\(([\w./-]*)(#[^)]+)\)/#) {
+                    let file = link.1.isEmpty ? page : page.deletingLastPathComponent().appending(path: String(link.1))
+                    links.append((path, file.standardized.path + link.2))
+                }
+            }
+        }
+        #expect(links.count > 100)
+        for link in links where !anchors.contains(link.target) { Issue.record("\(link.page) links to \(link.target)") }
+    }
+
+    /// The package installs the manual without the source tree, so its links must stay within what is installed.
+    @Test func theInstalledManualLinksOnlyToInstalledFiles() throws {
+        let patterns = try (Repository.text("debian/rfmd.docs") + Repository.text("debian/rfmd.examples"))
+            .split(separator: "\n").map { Repository.root.standardized.appending(path: String($0)).path }
+        func isInstalled(_ file: URL) -> Bool {
+            let path = file.standardized.path
+            return patterns.contains { fnmatch($0, path, FNM_PATHNAME) == 0 || "\(path)/".hasPrefix("\($0)/") }
+        }
+        for path in try Repository.files("docs", suffixes: [".md"]) {
+            let page = Repository.root.appending(path: path)
+            #expect(isInstalled(page), "the package leaves out \(path)")
+            for match in try Repository.text(path).matches(of: #/\]\(([\w./-]+)[#)]/#) {
+                let target = page.deletingLastPathComponent().appending(path: String(match.1))
+                #expect(isInstalled(target), "\(path) links to \(match.1), which the package leaves out")
+            }
+        }
+    }
+
     /// Checks that documents and comments refer only to docs/ paths that exist.
     @Test func everyReferencedDocumentExists() throws {
         let files =
