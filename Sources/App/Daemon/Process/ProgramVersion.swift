@@ -2,4 +2,4 @@
 
 /// The program's version, released on `programDate`.
 package let programVersion = "0.5.0"
-package let programDate = "2026-12-29"
+package let programDate = "2026-12-30"
