@@ -314,6 +314,13 @@ import Testing
         #expect(ImportResults.orders(importer.events) == [order] && importer.currencies == ["EUR"])
     }
 
+    @Test func theSameDayInAnotherFormIsNoAlternativeDate() throws {
+        let table =
+            "Date,Timestamp,Customer ID,Total\n20/03/2025,2025-03-20 09:10,7,1.00\n21/03/2025,2025-03-21 15:20,8,2.00\n"
+        let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
+        #expect(!report.contains("differs from the order date"), "\(report)")
+    }
+
     @Test func alternativeDateAndCustomerColumnsAreReported() throws {
         let table =
             "Created,Effective date,Customer ID,Customer name,Total\n2025-03-20,2025-01-14,7,Ann Lee,1.00\n2025-03-20,2025-01-15,7,Bo Lind,2.00\n"

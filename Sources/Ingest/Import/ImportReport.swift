@@ -205,9 +205,8 @@ extension Importer {
                 return nil
             }
             if profile.isTime {
-                let differs = table.sample.contains {
-                    !$0[column].isEmpty && $0[column].prefix(10) != $0[columns.times[0]].prefix(10)
-                }
+                let days = zip(table.parsed.days(column), table.parsed.days(columns.times[0]))
+                let differs = days.contains { other, chosen in other != nil && other != chosen }
                 return differs ? (column, "differs from the order date: choose it with --time") : nil
             }
             let hasMoreCustomers = profile.valueCounts.count > table.profiles[columns.customers[0]].valueCounts.count
