@@ -129,12 +129,11 @@ function updateLinks(current) {
 }
 
 /**
- * Shows a view or a notice, and its part of the top bar. Open folds stay open, and the focus stays on its control.
+ * Shows a view or a notice, and its part of the top bar. Open folds stay open.
  * @type {(address: {view: string, id: ?string, q: Object<string, string>}, bar: Node[], content: Node) => void}
  */
 export function fill({ view, id, q }, bar, content) {
-  const restoreFocus = rememberFocus(),
-    folds = () => [...app.querySelectorAll('.page details')],
+  const folds = () => [...app.querySelectorAll('.page details')],
     opened = new Set(folds().map(fold => fold.open && fold.firstChild.textContent)),
     field = document.getElementById('search'),
     isCustomers = view === 'customers';
@@ -145,7 +144,6 @@ export function fill({ view, id, q }, bar, content) {
   updateLinks(view);
   if (document.activeElement !== field) field.value = (isCustomers && id === null && q.q) || '';
   document.title = `${(isCustomers && id) || t(`nav.${view}`)} · rfmd`;
-  restoreFocus();
 }
 
 // The field whose text has not been submitted yet. The text survives a refresh.

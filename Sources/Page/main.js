@@ -61,12 +61,15 @@ const rendered = ({ view, answer, address: a }) =>
   answer?.filter?.customers === 0 ? nobody() : view.render(answer, a);
 const place = a => `${a.view}/${a.id ?? ''}`;
 
-// Puts a view or a notice in its place.
-function put(content) {
-  const a = here(),
+// Puts a view or a notice in its place. The focus is noted first, because a view takes its form out of the page to keep it.
+function put(render) {
+  const restoreFocus = rememberFocus(),
+    content = render(),
+    a = here(),
     view = viewOf(a),
     answer = shown?.view === view ? shown.answer : null;
   fill(a, isKnown && FILTERED.includes(view) ? filterBar(a, answer, answer && view.period?.(answer, a)) : [], content);
+  restoreFocus();
   tell();
 }
 const tell = () => showFreshness(shown?.answer, { isKnown, isLost, refresh: waiting && (() => show(waiting)) });
@@ -100,10 +103,7 @@ function show(next) {
   const isSame = shown?.view === next.view && shown.hash !== next.hash;
   waiting = null;
   shown = next;
-  // A view that keeps its form takes it out of the page while it renders, which ends the focus before `fill` sees it.
-  const restoreFocus = rememberFocus();
-  put(rendered(next));
-  restoreFocus();
+  put(() => rendered(next));
   if (isSame) document.getElementById('live').textContent = main().querySelector('h1').textContent;
 }
 // The same figures, but for the moment at which they were asked for.
@@ -129,7 +129,7 @@ async function draw({ quiet = false, back = null } = {}) {
     if (isSame) main().classList.add('busy');
     else {
       shown = { address: a, view, node: loading };
-      put(loading());
+      put(loading);
     }
   }, 300);
   try {
@@ -153,7 +153,7 @@ async function draw({ quiet = false, back = null } = {}) {
     const next = { address: a, view, answer, at: Date.now(), hash: location.hash };
     if (isEmpty) {
       shown = { address: a, view, node: empty };
-      put(empty());
+      put(empty);
     } else if (quiet && isWhole && isSameAnswer(answer, shown.answer)) {
       shown = next;
       waiting = null;
@@ -178,7 +178,7 @@ async function draw({ quiet = false, back = null } = {}) {
       const node = () => refused(error, () => draw());
       shown = { address: a, view, node, isOut };
       waiting = null;
-      put(node());
+      put(node);
     }
     if (error.isPassing) again(error.status === 503 ? 2000 : 5000);
   } finally {
@@ -226,7 +226,7 @@ async function beat() {
 
 // The listeners below need the catalog and the frame, so they are added only after both exist.
 const views = Object.keys(VIEWS);
-await startFrame({ views, refill: () => shown && put(shown.node ? shown.node() : rendered(shown)), signOut });
+await startFrame({ views, refill: () => shown && put(shown.node ?? (() => rendered(shown))), signOut });
 listenToKeys(views);
 
 // Each entry of the browser's history remembers how far one had scrolled: who comes back to a list finds his place.
