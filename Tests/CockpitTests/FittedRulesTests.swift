@@ -67,7 +67,8 @@ import Worker
         let versions = [edited, refitted, first]
         let shards = FollowedShards()
         shards.start([VersionedShard(versions: versions, rules: try edited.ruleset())])
-        #expect(shards.refits(among: versions.map(\.digest.short) + ["gone", "gone too"]) == [refitted.digest.short])
+        let changes = shards.changes(among: versions.map(\.digest.short) + ["gone", "gone too"])
+        #expect(changes.refits == [refitted.digest.short])
     }
 
     @Test func aNewWarningKeepsTheTiers() throws {
@@ -79,7 +80,8 @@ import Worker
         let versions = [edited, warned, first]
         let shards = FollowedShards()
         shards.start([VersionedShard(versions: versions, rules: try edited.ruleset())])
-        #expect(shards.keepingTiers(among: versions.map(\.digest.short)) == [warned.digest.short])
-        #expect(shards.refits(among: versions.map(\.digest.short)).isEmpty)
+        let changes = shards.changes(among: versions.map(\.digest.short))
+        #expect(changes.keepingTiers == [warned.digest.short])
+        #expect(changes.refits.isEmpty)
     }
 }

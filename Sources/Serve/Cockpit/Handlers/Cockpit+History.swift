@@ -65,14 +65,13 @@ extension Cockpit {
                     }
                 }
             }
-            let refits = shards.refits(among: versions.map(\.name))
-            let keepingTiers = shards.keepingTiers(among: versions.map(\.name))
+            let changes = shards.changes(among: versions.map(\.name))
             json.array("versions") {
                 for version in versions where aggregates.rules.zone.day(of: version.at) >= days.first ?? .max {
                     json.object {
                         json.string("version", version.name)
-                        json.bool("refit", refits.contains(version.name))
-                        json.bool("keeps_tiers", keepingTiers.contains(version.name))
+                        json.bool("refit", changes.refits.contains(version.name))
+                        json.bool("keeps_tiers", changes.keepingTiers.contains(version.name))
                         json.string("day", dayText(aggregates.rules.zone.day(of: version.at)))
                     }
                 }

@@ -151,7 +151,7 @@ extension Cockpit {
         return json { json in
             aggregates.metadata.write(to: json)
             display.write(to: json)
-            report.write(versions, refits: shards.refits(among: versions.map(\.name)), to: json)
+            report.write(versions, refits: shards.changes(among: versions.map(\.name)).refits, to: json)
         }
     }
 

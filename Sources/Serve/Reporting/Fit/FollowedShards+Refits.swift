@@ -5,32 +5,43 @@ import Model
 import Rules
 import Worker
 
+/// The names of rules versions, by how they differ from their predecessor.
+package struct VersionChanges {
+    /// These differ only in the fit.
+    package var refits: Set<String> = []
+    /// These are the refits, and the versions that also changed warnings, campaigns or inputs, but nothing else.
+    package var keepingTiers: Set<String> = []
+}
+
 extension FollowedShards {
-    /// Returns the names of the versions that differ from their predecessor only in the fit. `versions` is sorted
-    /// newest first. A version that Kafka no longer holds counts as a change of the rules.
-    package func refits(among versions: [String]) -> Set<String> { unchanged(among: versions) { _ in } }
-
-    /// Like `refits`, but also returns the versions that changed only warnings, campaigns or inputs.
-    package func keepingTiers(among versions: [String]) -> Set<String> {
-        unchanged(among: versions) { version in
-            (version.warnings, version.playbooks, version.mappings) = ([], [], [])
-            (version.contact, version.writesProfiles) = (ContactPolicy(), false)
-        }
-    }
-
-    /// Compares each version with its predecessor, apart from the fit and from what `ignore` clears.
-    private func unchanged(among versions: [String], ignore: (inout Version) -> Void) -> Set<String> {
-        guard versions.count > 1 else { return [] }
+    /// `versions` is sorted newest first. A version that Kafka no longer holds counts as a change of the rules.
+    package func changes(among versions: [String]) -> VersionChanges {
+        var changes = VersionChanges()
+        guard versions.count > 1 else { return changes }
         let stored = map { $0.storedVersions }.parts.max { $0.count < $1.count } ?? [:]
         let encoded = Dictionary(stored.map { ($0.key.short, $0.value) }) { $1 }
-        let rules = versions.map { name -> Version? in
-            guard var version = encoded[name]?.withUnsafeBytes({ Version(encoded: $0) })?.with(nil) else { return nil }
-            // The rules without the latest edit have a fit too.
-            version.lastEdit = nil
-            ignore(&version)
-            return version
+        let rules = versions.map { name in encoded[name]?.withUnsafeBytes { Version(encoded: $0) }?.withoutFits }
+        for (index, name) in versions.dropLast().enumerated() {
+            guard let version = rules[index], let predecessor = rules[index + 1] else { continue }
+            if version == predecessor { changes.refits.insert(name) }
+            if version.tierRules == predecessor.tierRules { changes.keepingTiers.insert(name) }
         }
-        return Set(
-            versions.indices.dropLast().filter { rules[$0] != nil && rules[$0] == rules[$0 + 1] }.map { versions[$0] })
+        return changes
+    }
+}
+
+extension Version {
+    fileprivate var withoutFits: Version {
+        var version = with(nil)
+        // The rules without the latest edit have a fit too.
+        version.lastEdit = nil
+        return version
+    }
+
+    fileprivate var tierRules: Version {
+        var version = self
+        (version.warnings, version.playbooks, version.mappings) = ([], [], [])
+        (version.contact, version.writesProfiles) = (ContactPolicy(), false)
+        return version
     }
 }
