@@ -85,6 +85,12 @@ import Testing
         #expect(change.string("at")?.hasPrefix("2026-05-06") == true && change["entered"] as? Bool == false)
     }
 
+    @Test func ordersWithATimeOfDayHaveAUsualHour() throws {
+        let shop = try NamedShop.make(minutesBeforeNoon: 7)
+        #expect(try shop.text("/v1/customer", ["id": "007"]).contains(#""busiest_hour":{"hour":11,"orders":3}"#))
+        #expect(try shop.text("/v1/customer", ["id": "007", "as": "text"]).contains("between 11:00 and 12:00"))
+    }
+
     /// The shop's orders are at exactly noon, as are those of an export that has only dates.
     @Test func ordersWithoutATimeOfDayHaveNoUsualHour() throws {
         #expect(try !shop.text("/v1/customer", ["id": "007"]).contains("busiest_hour"))

@@ -84,12 +84,12 @@ enum NamedShop {
 
     /// Returns the shop, with one change in its history. Every posted configuration compiles to `candidate`.
     static func make(
-        _ version: Version = NamedShop.version, candidate: Version = NamedShop.version,
+        _ version: Version = NamedShop.version, candidate: Version = NamedShop.version, minutesBeforeNoon: Int64 = 0,
         onExport: @escaping @Sendable (String) -> Void = { _ in }
     ) throws -> TestShop {
         let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
         for (index, event) in events.enumerated() {
-            let at = TestShop.now - event.daysAgo * TestShop.day
+            let at = TestShop.now - event.daysAgo * TestShop.day - minutesBeforeNoon * 60_000
             engine.finishSlice(advancingTo: at)
             Array(event.customer.utf8).withUnsafeBytes { customer in
                 Array("e\(index)".utf8).withUnsafeBytes { id in

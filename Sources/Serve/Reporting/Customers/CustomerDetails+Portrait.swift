@@ -33,10 +33,10 @@ extension CustomerDetails {
     }
 
     /// Returns the number of orders by hour of day and by day of week, starting with Monday.
-    private func orderTimes() -> (hours: [Int64], weekdays: [Int64]) {
+    private func orderTimes(includingUntimed: Bool = true) -> (hours: [Int64], weekdays: [Int64]) {
         let portrait = portrait
         var (hours, weekdays) = ([Int64](repeating: 0, count: 24), [Int64](repeating: 0, count: 7))
-        for order in portrait.orders {
+        for order in portrait.orders where includingUntimed || !order.isUntimed(in: rules) {
             hours[portrait.hour(of: order)] += 1
             weekdays[portrait.weekday(of: order) - 1] += 1
         }
@@ -44,10 +44,8 @@ extension CustomerDetails {
     }
 
     /// The hour of the day with the most orders, among those that have a time of day.
-    private var busiestHour: (hour: Int, orders: Int)? {
-        let portrait = portrait
-        var hours = [Int](repeating: 0, count: 24)
-        for order in portrait.orders where !order.isUntimed(in: rules) { hours[portrait.hour(of: order)] += 1 }
+    private var busiestHour: (hour: Int, orders: Int64)? {
+        let hours = orderTimes(includingUntimed: false).hours
         guard let most = hours.max(), most > 0 else { return nil }
         return hours.firstIndex(of: most).map { ($0, most) }
     }
@@ -82,7 +80,7 @@ extension CustomerDetails {
             if let busiestHour {
                 json.object("busiest_hour") {
                     json.number("hour", Int64(busiestHour.hour))
-                    json.number("orders", Int64(busiestHour.orders))
+                    json.number("orders", busiestHour.orders)
                 }
             }
             json.object("indices") {
