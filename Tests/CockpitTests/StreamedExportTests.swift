@@ -87,7 +87,13 @@ import Worker
         shards[1].shop.withLock { $0 = nil }
         let cockpit = try TestShop(shards: shards).cockpit
         #expect(cockpit.handle(HTTPRequest("/v1/\(path)")).status == 503)
-        let caveats = cockpit.handle(HTTPRequest("/v1/count.txt")).headers.map(\.value)
+    }
+
+    @Test(arguments: ["count.txt", "customers.txt", "follow-up.txt"])
+    func aTableOrACountWarnsOfAMissingShard(path: String) throws {
+        let shards = [try Shard(Self.shop([1]), index: 0), try Shard(Self.shop([2]), index: 1)]
+        shards[1].shop.withLock { $0 = nil }
+        let caveats = try TestShop(shards: shards).cockpit.handle(HTTPRequest("/v1/\(path)")).headers.map(\.value)
         #expect(caveats.contains("1 shard is unavailable: its customers are missing from the results"))
     }
 

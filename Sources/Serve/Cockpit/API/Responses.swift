@@ -39,7 +39,11 @@ extension Cockpit {
 }
 
 extension Caveats {
-    var headers: [(name: String, value: String)] { sentences.map { (Cockpit.caveatHeader, $0) } }
+    /// Adds the shards that `metadata` lacks, because only JSON has members for them.
+    func headers(_ metadata: QueryMetadata) -> [(name: String, value: String)] {
+        let missing = Caveats.sentence(unavailableShards: metadata.shardCount - metadata.respondingShards)
+        return (sentences + [missing].compactMap(\.self)).map { (Cockpit.caveatHeader, $0) }
+    }
 }
 
 extension Cockpit {

@@ -36,7 +36,8 @@ extension Cockpit {
             if count <= list.rows.count {
                 reportExport(request, principal, rows: count)
                 return export(
-                    .whole(list.header + list.rows.prefix(count).flatMap(\.text)), format, list.caveats, "customers")
+                    .whole(list.header + list.rows.prefix(count).flatMap(\.text)), format, list.caveats, list.metadata,
+                    "customers")
             }
             let (search, isSorted) = (try customerSearch(query, format, request), count <= Ranking.maxSortedRows)
             let queue = ExportQueue(isSorted ? .sorted(search.idOrder, limit: limit) : .unsorted(search))
@@ -44,7 +45,7 @@ extension Cockpit {
             try requireAllShards(all.metadata)
             let body = try queue.body(header: all.header, self)
             reportExport(request, principal, rows: count)
-            return export(body, format, all.caveats, "customers")
+            return export(body, format, all.caveats, all.metadata, "customers")
         }
         return json { json in
             list.writeTotals(to: json)
@@ -142,7 +143,8 @@ extension Cockpit {
             let body = try queue?.body(header: all.header, self)
             reportExport(request, principal, rows: min(limit, all.shown.customers))
             return export(
-                body ?? .whole(all.header + all.rows.prefix(limit).flatMap(\.text)), format, all.caveats, "follow-up")
+                body ?? .whole(all.header + all.rows.prefix(limit).flatMap(\.text)), format, all.caveats, all.metadata,
+                "follow-up")
         }
         let hasModel = list.caveats.display.model != nil
         let removed = removedRows(on: page, list.rows, list.metadata, checksConsent: list.withoutConsent != nil)
@@ -192,10 +194,13 @@ extension Cockpit {
         }
     }
 
-    private func export(_ body: HTTPResponse.Body, _ format: RowFormat, _ caveats: Caveats, _ name: String)
+    private func export(
+        _ body: HTTPResponse.Body, _ format: RowFormat, _ caveats: Caveats, _ metadata: QueryMetadata, _ name: String
+    )
         -> HTTPResponse
     {
-        HTTPResponse(200, body, type: format.contentType, headers: Cockpit.headers(format, name) + caveats.headers)
+        let headers = Cockpit.headers(format, name) + caveats.headers(metadata)
+        return HTTPResponse(200, body, type: format.contentType, headers: headers)
     }
 
     static func headers(_ format: RowFormat, _ name: String) -> [(name: String, value: String)] {
@@ -208,9 +213,7 @@ extension Cockpit {
         let list = try customerSearch(query, .json, request).run(shards, keeping: .first(0))
         if isText {
             let sum = list.sum.map { "\t\(JSONWriter.decimal($0, digits: list.sumDigits))" } ?? ""
-            let missing = Caveats.sentence(unavailableShards: list.metadata.shardCount - list.metadata.respondingShards)
-            let headers = list.caveats.headers + (missing.map { [(name: Cockpit.caveatHeader, value: $0)] } ?? [])
-            return HTTPResponse(200, "\(list.total)\(sum)\n", headers: headers)
+            return HTTPResponse(200, "\(list.total)\(sum)\n", headers: list.caveats.headers(list.metadata))
         }
         return json { list.writeTotals(to: $0) }
     }

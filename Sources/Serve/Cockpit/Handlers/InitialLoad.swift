@@ -67,7 +67,8 @@ struct InitialLoad {
             }
         }
         let body = try queue.body(header: header.out.array + [0x0A], cockpit)
-        return HTTPResponse(200, body, type: RowFormat.ndjson.contentType, headers: count.caveats.headers)
+        return HTTPResponse(
+            200, body, type: RowFormat.ndjson.contentType, headers: count.caveats.headers(count.metadata))
     }
 
     private func wait(for journal: [Int64]) throws(Problem) {
