@@ -40,7 +40,8 @@ extension TransportTests {
 
             let withNewRules = try fixture.startDaemon {
                 $0.extraYAML = RulesChanges.rulesWithGoldTier
-                $0.properties[0] = ("session.timeout.ms", "14000")
+                // The next daemon must start and wait for 5 s within this time, also on a busy machine.
+                $0.properties[0] = ("session.timeout.ms", "40000")
             }.awaitReady()
             try fixture.awaitEvents("the removed warning to be resolved", withNewRules) { events in
                 events.filter { $0.valueText.contains("rfm.churn.warning.resolved.v1") }.count == 50
