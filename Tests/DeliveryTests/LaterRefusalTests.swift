@@ -56,6 +56,18 @@ extension SenderSimulation {
         }
     }
 
+    /// The restored queue may hold the message of someone who was erased after the backup.
+    @Test func aMessageThatWasQueuedBeforeARestoreWaitsForTheErasures() throws {
+        let simulation = try SenderSimulation(kind: .webhook)
+        let known = try simulation.watchRefusals()
+        try simulation.add(0..<1, customers: 1)
+        var pause = ActionPause(group: "")
+        let begun = pause.beginAfterRestore()
+        VersionsRecord(key: begun.key, value: begun.value, group: "").map(known.load)
+        try simulation.runReadingRefusals(seconds: 4)
+        withKnownIssue("a restore does not pause webhooks") { #expect(simulation.bodies.isEmpty) }
+    }
+
     @Test(arguments: [KindName.klaviyo, .webhook]) func onlyAMarketingSystemLosesTheEvent(kind: KindName) throws {
         let simulation = try SenderSimulation(kind: kind)
         let known = try simulation.watchRefusals(of: "mail")

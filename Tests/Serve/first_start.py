@@ -16,6 +16,7 @@ from collections.abc import Iterator
 
 from processes import PR_SET_PDEATHSIG, PRCTL, TIMEOUT, request, wait_for
 from served_shop import RFMD, WELCOME, Shop, expect, expect_words
+from silence import START, append, purchase
 
 LINK = re.compile(r"http://\S+\?\S+")
 EXPORT = """\
@@ -177,3 +178,18 @@ def test_the_same_export_is_not_read_by_other_columns(shop: Shop) -> None:
         expect_words(shop.rfmd(f"import {later} {options} --send", status=1), "could count twice")
     expect_words(shop.rfmd(f"import {export} --time date --send"), " sent to rfmd: ")
     shop.wait_for("the same orders", lambda: shop.totals() == totals)
+
+
+def the_same_export_in_another_zone(shop: Shop) -> None:
+    """ServeTests knows that the last step fails."""
+    export = shop.folder / "till.csv"
+    export.write_text("customer_id,time,amount\nann,2024-03-01 09:10,12.50\n")
+    shop.configure(cockpit=shop.settings["cockpit"] | {"uploads": True}, partitions=1)
+    for zone in "Europe/Berlin", "Asia/Tokyo":
+        shop.launch(f"{export} --zone {zone}")
+        shop.await_ready()
+        append(shop, [purchase(zone, START)])
+        shop.wait_for("the later order", lambda zone=zone: zone in shop.totals())
+        orders = shop.totals()["ann"]
+        shop.stop()
+    assert orders == (1, 1_250), f"the order counts twice: {orders}"

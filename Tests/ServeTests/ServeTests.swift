@@ -44,6 +44,14 @@ import Testing
         }
     }
 
+    @Test func anExportCountsOnceInAnyZone() throws {
+        try withKnownIssue("an order without a number is known by its time, and a changed zone is not refused") {
+            try run("first_start.the_same_export_in_another_zone")
+        } matching: {
+            $0.comments.contains { $0.rawValue.contains("AssertionError: the order counts twice") }
+        }
+    }
+
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }
 }
