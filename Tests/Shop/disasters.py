@@ -15,6 +15,7 @@ from collections.abc import Iterator
 
 import moves
 import scenes
+import state_checks
 import trade
 from audit import Audit
 from call_checks import Called
@@ -54,7 +55,9 @@ class Subscriber:
     """Knows everyone's tier now, and from then on only what the webhook brings. It drops a repeated id."""
 
     def __init__(self, site: Installation, ledger: Ledger) -> None:
-        self.tiers = {person.id: ledger.tier(person) for person in ledger.buyers()}
+        # A customer without a sale has a tier too, which the ledger does not know. A payment may leave it unchanged.
+        self.tiers = {name: row["tier"] for name, row in state_checks.customers(site).items()}
+        self.tiers |= {person.id: ledger.tier(person) for person in ledger.buyers()}
         self.known_ids = {event["id"] for event in taken(site, "erp", "events")}
         # The ids that were erased between the last backup and the loss of the cluster.
         self.erased_since_backup: set[str] = set()
@@ -156,6 +159,7 @@ def lose_data_folder(site: ServedInstallation, shop: Shop, audit: Audit, size: i
 def survive(site: Installation, shop: Shop, audit: Audit, size: int, called: Called) -> None:
     subscriber = Subscriber(site, shop.ledger)
     audit.checks += [subscriber.told_once, subscriber.erasures]
+    trade.first_payments(shop)
     back_up(site, shop)
     called.merge_and_erase(shop)
     trade.opt_outs(shop)

@@ -36,6 +36,13 @@ def orders(shop: Shop, count: int) -> None:
             shop.register(person)
 
 
+def first_payments(shop: Shop) -> None:
+    """The customers whose only orders in the exports were pending pay at last."""
+    for person in shop.ledger.people:
+        if person.registered and not person.story and all(order.status == "pending" for order in person.orders):
+            shop.update(person, person.orders[-1], "paid")
+
+
 def earlier_clicks(shop: Shop, count: int) -> None:
     """The tracker replays its archive."""
     for _ in range(count):
