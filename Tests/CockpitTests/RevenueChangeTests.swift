@@ -60,7 +60,7 @@ import Testing
         let shop = try shop(seed: 1) { region, _, daysAgo in daysAgo > 55 ? 1 : region == 2 ? 0.1 : 0.7 }
         let html = try shop.text("/v1/report")
         #expect(html.contains("<li>Revenue fell ") && !html.contains("less than in December"))
-        #expect(!html.contains("href="))
+        #expect(!html.contains("href=") && html.contains("The number of orders accounts for −"))
         var options = shop.cockpit.options
         options.publicURL = "https://rfm.example/shop"
         let linked = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")

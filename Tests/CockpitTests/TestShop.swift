@@ -116,6 +116,11 @@ struct TestShop {
         let response = cockpit.handle(HTTPRequest(path, parameters, post: body.map { Array($0.utf8) }))
         guard case .whole(let bytes) = response.body else { throw CancellationError() }
         let text = String(decoding: bytes, as: UTF8.self)
+        if path == "/v1/report" {
+            // The report borrows the page's texts. One that the page has changed would show as its key or a placeholder.
+            let leftover = text.firstMatch(of: /\{\w+\}|(?:shift|guests|origin|explanation|backtest|revenue)\.[a-z]\w*/)
+            #expect(leftover.map { String($0.output) } == nil)
+        }
         try #require(response.status == 200, "\(text)")
         return text
     }

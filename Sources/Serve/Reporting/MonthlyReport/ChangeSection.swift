@@ -48,9 +48,8 @@ struct ChangeSection {
                 signed(change.difference),
             ]
         }
-        let sizes = [("shift.orders", change.fromOrders), ("shift.size", change.fromOrderSize)].map {
-            key, change -> [Markup?] in
-            [.text(words.pageText(key)), signed(change)]
+        let sizes = ["orders": change.fromOrders, "size": change.fromOrderSize].mapValues {
+            words.amount(Double($0), isSigned: true)
         }
         let headings = [
             words.pageText("shift.where"), words.pick("Previous month", "上月"), words.pick("This month", "本月"),
@@ -62,8 +61,7 @@ struct ChangeSection {
         ]
         return (causes.isEmpty ? [] : [Markup.table(headings, causes)]) + [
             .table(["shift.who", "people", "change"].map { words.pageText($0) }, split),
-            .table(["shift.how", "change"].map { words.pageText($0) }, sizes),
-            .note(words.sentences(notes.map { $0.map { words.pageText($0) } })),
+            .note(words.sentences([words.pageText("shift.how", sizes)] + notes.map { $0.map { words.pageText($0) } })),
         ]
     }
 
