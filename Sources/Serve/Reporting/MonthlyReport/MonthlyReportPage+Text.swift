@@ -108,7 +108,7 @@ extension MonthlyReportPage {
         case .missedLeavers(let recall):
             return words.pick(
                 "The warnings come too late or not at all: they were early for only \(words.percent(recall)) of the yearly spend of the regular customers who stopped ordering. Loosen their rules.",
-                "预警来得太晚或没有触发：停止下单的老客户中，按年消费计只有 \(words.percent(recall)) 得到及早预警。建议放宽规则。")
+                "预警来得太晚或没有触发：停止下单的复购客户中，按年消费计只有 \(words.percent(recall)) 得到及早预警。建议放宽规则。")
         case .guessingModel:
             return words.pick(
                 "The churn risk was no better than guessing. Do not rely on it to choose whom to contact.",

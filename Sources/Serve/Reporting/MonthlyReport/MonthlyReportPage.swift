@@ -320,7 +320,7 @@ package struct MonthlyReportPage {
         let recallNote = accuracy.earlyRecall.map {
             words.pick(
                 "Together, the warnings came early for \(words.percent($0)) of the yearly spend of the regular customers who stopped ordering. Early means within two of their usual gaps and 14 days.",
-                "停止下单的老客户中，按年消费计共有 \(words.percent($0)) 被及早预警。“及早”指上次下单后两个平常间隔加 14 天以内。")
+                "停止下单的复购客户中，按年消费计共有 \(words.percent($0)) 被及早预警。“及早”指上次下单后两个平常间隔加 14 天以内。")
         }
         let laterPeriodNote = words.pick(
             "There is too little history before this month to check its warnings, so a later period is shown.",
