@@ -51,6 +51,9 @@ def test_comparison_names_each_change_and_writes_nothing(shop: Shop) -> None:
     result = run(shop, ORDERS + "1006,6,2025-03-21 11:30,60.00,0,paid\n", "--compare")
     (moved,) = result["comparison"]["changed"]["examples"]
     expect([moved[key][:16] for key in ("before_time", "after_time")], ["2025-03-20T10:00", "2025-03-21T11:30"])
+    # The older file no longer changes anything, and the state can be compared while rfmd is stopped.
+    shop.stop()
+    expect(counts(run(shop, ORDERS + first, "--compare")), [(0, "0.00"), (0, "0.00"), (5, "103.00")])
 
 
 def test_credit_notes_reach_the_orders_of_earlier_files(shop: Shop) -> None:
