@@ -316,7 +316,7 @@ import Testing
 
     @Test func theSameDayInAnotherFormIsNoAlternativeDate() throws {
         let table =
-            "Date,Timestamp,Customer ID,Total\n20/03/2025,2025-03-20 09:10,7,1.00\n21/03/2025,2025-03-21 15:20,8,2.00\n"
+            "Date,Timestamp,Customer ID,Total\n20/03/2025,2025-03-20 09:10:00Z,7,1.00\n21/03/2025,2025-03-21 15:20:00Z,8,2.00\n"
         let report = try Importer.read([MemoryFile(table)], currency: "EUR").report
         #expect(!report.contains("differs from the order date"), "\(report)")
     }
