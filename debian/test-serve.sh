@@ -144,7 +144,9 @@ mv /root/shop/rfmd* "$folder"
 printf '[Service]\nPrivateNetwork=yes\n' > /etc/systemd/system/rfmd-serve.service.d/test.conf
 systemctl daemon-reload
 systemctl start rfmd-serve
-within finds "orders_total > 0" 1
+has_one_buyer() { [ "$(rfmd query --config "$config" --count "orders_total > 0" 2> /test/said)" = 1 ]; }
+within has_one_buyer
+says "the results lack the orders after 2020-03-01"
 rfmd backup --config "$config" > /dev/null
 has_backup "$folder/rfmd-backups"
 owns_everything
