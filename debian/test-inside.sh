@@ -11,6 +11,8 @@ manual() { awk -v text="$1" '/^ *```/ { if (inside && index(block, text)) { prin
 answers() { curl --silent --fail --output /dev/null --unix-socket /run/rfmd-cockpit/socket "http://localhost$1"; }
 counts() { [ "$(rfmd query --count 2>&1)" = "$1" ]; }
 fits() { systemctl start rfmd-fit.service && logged rfmd-fit "Published the fit"; }
+# After a fit, the cockpit is busy for a moment. The unit would try again only after five minutes.
+reports() { systemctl reset-failed rfmd-report.service; systemctl restart rfmd-report.service; } 2> /dev/null
 
 now="it installs, with what it needs, where there is no Swift"
 not command -v swift
@@ -139,7 +141,7 @@ ok
 
 now="the monthly report is mailed, and its timer is off until it is enabled"
 is "$(systemctl is-enabled rfmd-report.timer || true)" disabled
-systemctl start rfmd-report.service
+within reports
 within grep -qs "^Subject: Monthly report" /var/mail/mei
 rm /var/mail/mei
 ok
