@@ -173,6 +173,9 @@ class Installation(abc.ABC):
         settings = self.settings | keys | {"partitions": self.partitions, "http": {"listen": self.address("daemon")}}
         if "kafka" in settings:
             settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
+        if "contact" in settings:
+            # A slow intake would postpone a scene's actions by an hour. The second form tests this waiting.
+            settings["contact"]["wait_for_orders"] = False
         settings.setdefault("snapshots", {}).update(self.snapshots)
         settings.setdefault("cockpit", {})["listen"] = self.address("cockpit")
         settings.setdefault("deliver", {})["listen"] = self.address("sender")
