@@ -190,6 +190,10 @@ let package = Package(
             linkerSettings: [.linkedLibrary("simdjson")]),
 
         .target(name: "TestSupport", dependencies: ["Model"], path: "Tests/TestSupport", swiftSettings: strict),
+        // Builds a shop inside the test process. It is apart from TestSupport, because most tests need no engine.
+        .target(
+            name: "ShopSupport", dependencies: ["Model", "Rules", "Engine", "Codec"], path: "Tests/ShopSupport",
+            swiftSettings: strict),
         // The contract that Kafka, the embedded log and the simulated ports must all fulfil. Ports are a worker's
         // interfaces to its topics and to disk.
         .target(
@@ -217,14 +221,17 @@ let package = Package(
             ["SnapshotStore", "CZstd", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport"]),
         tests(
             "BackupTests",
-            ["Backup", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed", "TestSupport"]),
+            [
+                "Backup", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed",
+                "ShopSupport", "TestSupport",
+            ]),
         tests("TelemetryTests", ["Telemetry", "Model"]),
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
         tests(
             "CockpitTests",
             [
                 "Analysis", "Reporting", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model",
-                "Rules", "TestSupport", "Worker", "Feed",
+                "Rules", "ShopSupport", "TestSupport", "Worker", "Feed",
             ]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["Demo", "LocalLog", "Worker", "TestSupport"]),
@@ -242,7 +249,7 @@ let package = Package(
                 "LocalLog", "Options", "TestSupport",
             ]),
         tests("ImportTests", ["Import", "Intake", "Codec", "Model", "TestSupport"]),
-        tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "TestSupport"]),
+        tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "ShopSupport", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
         tests("WorkerTests", ["Bench", "Worker", "Intake", "Codec", "Rules", "Model", "TestSupport"]),
         tests(

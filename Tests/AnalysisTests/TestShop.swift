@@ -3,6 +3,7 @@ import Analysis
 import Engine
 import Model
 import Rules
+import ShopSupport
 import TestSupport
 
 struct TestShop {
@@ -17,20 +18,9 @@ struct TestShop {
         engines = (0..<shards).map { _ in Engine(rules: rules, hashKey: 1) }
         for (index, order) in orders.enumerated() where order.day <= today {
             let engine = engines[Int(Digest(of: Array(order.customer.utf8)).low % UInt64(shards))]
-            Array(order.customer.utf8).withUnsafeBytes { customer in
-                Array("e\(index)".utf8).withUnsafeBytes { id in
-                    let input = EngineInput(
-                        kind: .purchase, customer: customer, event: id, order: id, occurredAt: order.time,
-                        amount: order.cents)
-                    _ = engine.apply(input, at: order.time)
-                }
-            }
+            engine.send(.purchase, order.customer, id: "e\(index)", at: order.time, amount: order.cents)
         }
-        for engine in engines {
-            repeat {
-                engine.finishSlice(advancingTo: (today + 1) * CivilTime.millisecondsPerDay - 1)
-            } while !engine.isSettled
-        }
+        for engine in engines { engine.settle(at: (today + 1) * CivilTime.millisecondsPerDay - 1) }
     }
 
     /// Returns rules with one warning for each condition.

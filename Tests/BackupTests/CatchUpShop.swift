@@ -3,6 +3,7 @@ import Backup
 import Codec
 import Model
 import Rules
+import ShopSupport
 import Testing
 import Worker
 
@@ -131,17 +132,9 @@ final class CatchUpShop: LogReader {
             Array(id.utf8).withUnsafeBytes(body)
         }
         func apply(_ kind: EngineInput.Kind, _ id: String, _ mute: Mute, _ portrait: [UInt8] = []) {
-            with(id) { id in
-                with("e\(days)") { event in
-                    var input = EngineInput(
-                        kind: kind, customer: id, event: event, order: event, occurredAt: Self.time(days), amount: 100,
-                        mute: mute)
-                    portrait.withUnsafeBytes {
-                        input.portrait = $0
-                        _ = engine.apply(input, at: now)
-                    }
-                }
-            }
+            engine.send(
+                kind, id, id: "e\(days)", at: Self.time(days), arrivingAt: now, amount: 100, mute: mute,
+                portrait: portrait)
         }
         switch step {
         case .order(let id, let mute): apply(.purchase, id, mute)

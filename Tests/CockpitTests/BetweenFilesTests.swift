@@ -6,6 +6,7 @@ import Foundation
 import History
 import Model
 import Rules
+import ShopSupport
 import TestSupport
 import Testing
 
@@ -26,11 +27,8 @@ private final class FileShop {
     /// The first file ends `age` days before `TestShop.now`.
     init(age: Int64, grace: Int64 = 0) throws {
         let rungs: [LadderSource.Rung] = [.init(name: "best", rule: "recency < 5"), .init(name: "lost", rule: nil)]
-        version = Version(
-            engineNumber: Engine.revision, ladders: [LadderSource(name: "tier", rungs: rungs, grace: grace)],
-            warnings: [], halfLives: [7 * day, 28 * day], zone: .utc, clockMode: .wall, maxFuture: 600_000,
-            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
-        engine = Engine(rules: try version.ruleset(), hashKey: 1)
+        version = .shop(ladders: [LadderSource(name: "tier", rungs: rungs, grace: grace)], clock: .wall)
+        engine = try version.makeEngine()
         store = try HistoryStore(Database.inMemory, .init(days: 400, bytes: 1 << 30))
         firstEnd = TestShop.now - age * day
     }
@@ -52,20 +50,14 @@ private final class FileShop {
         }
         lastDay = end
         engine.endImport(until: noon(end) - early, at: now)
-        repeat { engine.finishSlice(advancingTo: now) } while !engine.isSettled
+        engine.settle(at: now)
         try recordChanges()
         return try cockpit(now: now)
     }
 
     private func order(_ customer: String, at: Int64, now: Int64, mute: Mute) {
-        Array(customer.utf8).withUnsafeBytes { customer in
-            Array("\(at)".utf8).withUnsafeBytes { id in
-                let input = EngineInput(
-                    kind: .purchase, customer: customer, event: id, order: id, occurredAt: at, amount: 1_000, mute: mute
-                )
-                #expect(engine.apply(input, at: now) == .accepted)
-            }
-        }
+        let outcome = engine.send(.purchase, customer, id: "\(at)", at: at, arrivingAt: now, amount: 1_000, mute: mute)
+        #expect(outcome == .accepted)
     }
 
     private func recordChanges() throws {
@@ -83,7 +75,7 @@ private final class FileShop {
 
     /// Returns a cockpit that has done its background work.
     private func cockpit(now: Int64) throws -> TestShop {
-        let shop = TestShop(engine, version) { $0.now = { now } }
+        let shop = TestShop([engine], version) { $0.now = { now } }
         let history = HistoryQueries(store, nil) { Issue.record("\($0)") }
         shop.cockpit.history = history
         let aggregates = try AggregateScan(followUp: nil, try shop.cockpit.displayFit()).run(shop.cockpit.shards)

@@ -6,6 +6,7 @@ import HTTPServer
 import History
 import Model
 import Rules
+import ShopSupport
 import TestSupport
 import Testing
 import Worker
@@ -132,12 +133,8 @@ import Worker
         try record("r10")
         shop.cockpit.shards.query { [now] shard in
             shard.engine.finishSlice(advancingTo: now)
-            Array("r10".utf8).withUnsafeBytes { id in
-                let time = TrustedClock.systemClocks().real + 1
-                let order = EngineInput(
-                    kind: .purchase, customer: id, event: id, order: id, occurredAt: time, amount: 1)
-                #expect(shard.engine.apply(order, at: time) == .accepted)
-            }
+            let time = TrustedClock.systemClocks().real + 1
+            #expect(shard.engine.send(.purchase, "r10", at: time, amount: 1) == .accepted)
         }
         #expect(try ids("today").first == "r10" && !ids("today", onlyOpen: true).contains("r10"))
     }

@@ -5,6 +5,7 @@ import FoundationEssentials
 import History
 import Model
 import Rules
+import ShopSupport
 import TestSupport
 import Testing
 
@@ -17,14 +18,7 @@ import Testing
 
     private static func order(_ customer: String, daysAgo: Int64, _ engine: Engine) {
         let at = now - daysAgo * day
-        let id = "\(customer)-\(daysAgo)"
-        Array(customer.utf8).withUnsafeBytes { customer in
-            Array(id.utf8).withUnsafeBytes { id in
-                let input = EngineInput(
-                    kind: .purchase, customer: customer, event: id, order: id, occurredAt: at, amount: 1_000)
-                #expect(engine.apply(input, at: at) == .accepted)
-            }
-        }
+        #expect(engine.send(.purchase, customer, id: "\(customer)-\(daysAgo)", at: at, amount: 1_000) == .accepted)
     }
 
     /// Thirty customers got a warning 40 days ago, and the first 20 were marked as done a day later. Of those 20, eight
@@ -33,11 +27,9 @@ import Testing
         let folder = try TemporaryFolder()
         let history = try HistoryStore(folder.url("history.db").path, .init(days: 200, bytes: 1 << 30))
         let followUpStore = try FollowUpStore(folder.url("ticks.db").path)
-        let version = Version(
-            engineNumber: Engine.revision, ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings,
-            halfLives: [7 * FollowUpEffectTests.day, 28 * FollowUpEffectTests.day], zone: .utc, clockMode: .event,
-            maxFuture: 600_000, money: MoneyRules(currency: "CNY", exponent: 2), mappings: [.native(topic: "shop")])
-        let engine = Engine(rules: try version.ruleset(), hashKey: 1)
+        let version = Version.shop(
+            ladders: Presets.fourTierLadders, warnings: Presets.fourTierWarnings, currency: "CNY")
+        let engine = try version.makeEngine()
         let warnedAt = FollowUpEffectTests.now - 40 * FollowUpEffectTests.day
         var warnings = HistoryBatch()
         for number in 0..<30 {

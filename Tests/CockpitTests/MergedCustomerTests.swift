@@ -5,6 +5,7 @@ import HTTPServer
 import History
 import Model
 import Rules
+import ShopSupport
 import Testing
 
 @testable import Cockpit
@@ -16,23 +17,14 @@ import Testing
 
     /// Each of the customers c0 to c5 ordered 40 days ago.
     init() throws {
-        var version = Version(
-            engineNumber: Engine.revision, ladders: Presets.fourTierLadders, warnings: [],
-            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
-            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+        var version = Version.shop(ladders: Presets.fourTierLadders)
         (version.mergesCustomers, version.erasesCustomers) = (true, true)
-        let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
+        let engine = try version.makeEngine()
         let at = CampaignShop.time(daysAgo: 40)
-        for number in 0..<6 {
-            Array("c\(number)".utf8).withUnsafeBytes { id in
-                let input = EngineInput(
-                    kind: .purchase, customer: id, event: id, order: id, occurredAt: at, amount: 100)
-                #expect(engine.apply(input, at: at) == .accepted)
-            }
-        }
+        for number in 0..<6 { #expect(engine.send(.purchase, "c\(number)", at: at, amount: 100) == .accepted) }
         engine.finishSlice(advancingTo: TestShop.now)
         self.engine = engine
-        shop = TestShop(engine, version)
+        shop = TestShop([engine], version)
     }
 
     private func erase(_ id: String) {
@@ -90,12 +82,8 @@ import Testing
     }
 
     @Test func aNewCustomerHasNoRungUntilTheirMergeEnds() throws {
-        Array("new".utf8).withUnsafeBytes { id in
-            engine.suspend(id, at: nil, mute: .none)
-            let input = EngineInput(
-                kind: .purchase, customer: id, event: id, order: id, occurredAt: TestShop.now, amount: 100)
-            #expect(engine.apply(input, at: TestShop.now) == .accepted)
-        }
+        Array("new".utf8).withUnsafeBytes { engine.suspend($0, at: nil, mute: .none) }
+        #expect(engine.send(.purchase, "new", at: TestShop.now, amount: 100) == .accepted)
         #expect(try shop.text("/v1/customers/new").contains(#""tier":null"#))
         #expect(shop.cockpit.handle(HTTPRequest("/v1/profiles/new")).status == 503)
     }

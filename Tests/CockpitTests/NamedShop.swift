@@ -5,6 +5,7 @@ import Engine
 import History
 import Model
 import Rules
+import ShopSupport
 import Testing
 
 @testable import Cockpit
@@ -17,11 +18,9 @@ enum NamedShop {
         let rungs: [LadderSource.Rung] = [
             .init(name: "top", rule: "orders(90d) >= 2"), .init(name: "other", rule: nil),
         ]
-        var version = Version(
-            engineNumber: Engine.revision, ladders: [LadderSource(name: "tier", rungs: rungs)],
-            warnings: [WarningSource(name: "quiet", severity: .low, rule: "recency >= 8")],
-            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
-            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+        var version = Version.shop(
+            ladders: [LadderSource(name: "tier", rungs: rungs)],
+            warnings: [WarningSource(name: "quiet", severity: .low, rule: "recency >= 8")])
         version.schema = PortraitSchema(
             attributes: [
                 .init("email", .contact), .init("name", .contact), .init("region", .text), .init("born", .date),
@@ -87,25 +86,18 @@ enum NamedShop {
         _ version: Version = NamedShop.version, candidate: Version = NamedShop.version, minutesBeforeNoon: Int64 = 0,
         onExport: @escaping @Sendable (String) -> Void = { _ in }
     ) throws -> TestShop {
-        let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
+        let engine = try version.makeEngine()
         for (index, event) in events.enumerated() {
             let at = TestShop.now - event.daysAgo * TestShop.day - minutesBeforeNoon * 60_000
             engine.finishSlice(advancingTo: at)
-            Array(event.customer.utf8).withUnsafeBytes { customer in
-                Array("e\(index)".utf8).withUnsafeBytes { id in
-                    portrait(of: event, version.schema).withUnsafeBytes { portrait in
-                        let input = EngineInput(
-                            kind: event.kind, customer: customer, event: id, order: id, occurredAt: at,
-                            amount: event.amount, isLiveProfile: event.kind == .profile, portrait: portrait)
-                        #expect(engine.apply(input, at: at) == .accepted)
-                    }
-                }
-            }
+            let outcome = engine.send(
+                event.kind, event.customer, id: "e\(index)", at: at, amount: event.amount,
+                isLiveProfile: event.kind == .profile, portrait: portrait(of: event, version.schema))
+            #expect(outcome == .accepted)
         }
-        engine.finishSlice(advancingTo: TestShop.now)
-        engine.effects.removeAll()
+        engine.skip(to: TestShop.now)
         let rules = try candidate.ruleset()
-        let shop = TestShop(engine, version, followUp: "recency >= 7") { options in
+        let shop = TestShop([engine], version, followUp: "recency >= 7") { options in
             options.compileRules = { _ in .success((candidate, rules)) }
             options.fetchEndOffsets = { _ in .success(TopicEndOffsets(events: [], journal: [0])) }
             options.onExport = { _, query, _ in onExport(query) }

@@ -3,6 +3,7 @@ import Codec
 import Engine
 import Model
 import Rules
+import ShopSupport
 import Testing
 
 @testable import Cockpit
@@ -30,14 +31,11 @@ final class PortraitShop {
     private var events = 0
 
     init(schema: PortraitSchema = PortraitShop.schema, fit: Fit? = nil) throws {
-        version = Version(
-            engineNumber: Engine.revision, ladders: [PortraitShop.ladder], warnings: [],
-            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
-            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+        version = .shop(ladders: [PortraitShop.ladder])
         version.schema = schema
         if !schema.isEmpty { version.tags = [TagSource(name: "night_owl", rule: "orders(90d, hour >= 22) >= 1")] }
         if let fit { version = version.with(fit) }
-        for _ in 0..<2 { engines.append(Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)) }
+        for _ in 0..<2 { engines.append(try version.makeEngine()) }
     }
 
     /// Applies an event. Events must be sent in time order. `amount` is in major units.
@@ -57,23 +55,13 @@ final class PortraitShop {
         }
         if engine.clock != time { advance(to: time) }
         events += 1
-        Array("c\(customer)".utf8).withUnsafeBytes { customer in
-            Array("e\(events)".utf8).withUnsafeBytes { id in
-                buffer.array.withUnsafeBytes { portrait in
-                    let input = EngineInput(
-                        kind: kind, customer: customer, event: id, order: id, occurredAt: time,
-                        amount: kind == .purchase ? amount * 100 : 0, portrait: portrait)
-                    _ = engine.apply(input, at: time)
-                }
-            }
-        }
+        engine.send(
+            kind, "c\(customer)", id: "e\(events)", at: time, amount: kind == .purchase ? amount * 100 : 0,
+            portrait: buffer.array)
     }
 
     private func advance(to time: Int64) {
-        for engine in engines {
-            engine.finishSlice(advancingTo: time)
-            engine.effects.removeAll()
-        }
+        for engine in engines { engine.skip(to: time) }
     }
 
     /// Returns a `TestShop` that responds to requests as of `time`. Sending another event invalidates it.
@@ -120,16 +108,6 @@ final class PortraitShop {
 }
 
 extension TestShop {
-    fileprivate init(_ engines: [Engine], _ version: Version) {
-        let shards = FollowedShards()
-        shards.start(engines.enumerated().map { StaticShard($1, version, index: Int32($0)) })
-        var options = Cockpit.Options(
-            version: "test", startedAt: 0, compileRules: { _ in .failure(.init(text: "not used")) },
-            fetchEndOffsets: { _ in .failure(.init(text: "not used")) })
-        options.fitsOnDemand = true
-        cockpit = Cockpit(shards, options)
-    }
-
     /// Checks that every `where` rule and every link in a response selects the number of customers given in the
     /// adjacent `customers` field. Returns the number of rules and links that were checked.
     func checkCells(_ value: Any, _ selection: [String: String] = [:]) throws -> Int {

@@ -6,6 +6,7 @@ import Foundation
 import History
 import Model
 import Rules
+import ShopSupport
 import TestSupport
 import Testing
 import Worker
@@ -34,24 +35,16 @@ import Worker
             let clicks = LadderSource(
                 name: "interest",
                 rungs: [.init(name: "keen", rule: "activity(7d) > 0.5"), .init(name: "cold", rule: nil)])
-            version = Version(
-                engineNumber: Engine.revision, ladders: hasClickLadder ? [tier, clicks] : [tier], warnings: [],
-                halfLives: [7 * day, 28 * day], zone: .utc, clockMode: .event, maxFuture: 600_000,
-                money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
-            let engine = Engine(rules: try version.ruleset(), hashKey: 1)
+            version = .shop(ladders: hasClickLadder ? [tier, clicks] : [tier])
+            let engine = try version.makeEngine()
             self.engine = engine
             for (index, event) in events.sorted(by: { $0.daysAgo > $1.daysAgo }).enumerated() {
-                let at = TestShop.now - event.daysAgo * day
-                Array(event.customer.utf8).withUnsafeBytes { customer in
-                    Array("e\(index)".utf8).withUnsafeBytes { id in
-                        let input = EngineInput(
-                            kind: event.kind, customer: customer, event: id, order: id, occurredAt: at,
-                            amount: event.kind == .click ? nil : 1_000)
-                        #expect(engine.apply(input, at: at) == .accepted)
-                    }
-                }
+                let outcome = engine.send(
+                    event.kind, event.customer, id: "e\(index)", at: TestShop.now - event.daysAgo * day,
+                    amount: event.kind == .click ? nil : 1_000)
+                #expect(outcome == .accepted)
             }
-            repeat { engine.finishSlice(advancingTo: TestShop.now) } while !engine.isSettled
+            engine.settle(at: TestShop.now)
             var changes: [Change] = []
             func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
             engine.takeEffects {
@@ -64,7 +57,7 @@ import Worker
         }
 
         func cockpit(_ store: HistoryStore) -> TestShop {
-            let shop = TestShop(engine, version)
+            let shop = TestShop([engine], version)
             shop.cockpit.history = HistoryQueries(store, nil) { Issue.record("\($0)") }
             return shop
         }

@@ -8,6 +8,7 @@ import HTTPServer
 import History
 import Model
 import Rules
+import ShopSupport
 import TestSupport
 import Testing
 
@@ -32,22 +33,14 @@ import Testing
                 .init(name: "best", rule: "orders(60d) >= 3"), .init(name: "recent", rule: "recency < 40"),
                 .init(name: "lost", rule: nil),
             ]
-            let version = Version(
-                engineNumber: Engine.revision, ladders: [LadderSource(name: "tier", rungs: rungs, grace: grace)],
-                warnings: [WarningSource(name: "quiet", severity: .low, rule: warning, cooldown: 0)],
-                halfLives: [7 * day, 28 * day], zone: .utc, clockMode: .wall, maxFuture: 600_000,
-                money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
+            let version = Version.shop(
+                ladders: [LadderSource(name: "tier", rungs: rungs, grace: grace)],
+                warnings: [WarningSource(name: "quiet", severity: .low, rule: warning, cooldown: 0)], clock: .wall)
             self.version = version
-            engines = try (0..<2).map { _ in Engine(rules: try version.ruleset(), hashKey: 1) }
+            engines = try (0..<2).map { _ in try version.makeEngine() }
             let store = try HistoryStore(Database.inMemory, limits ?? .init(days: 400, bytes: 1 << 30))
             history = HistoryQueries(store, nil) { Issue.record("\($0)") }
-            let shards = FollowedShards()
-            shards.start(engines.enumerated().map { StaticShard($1, version, index: Int32($0)) })
-            cockpit = Cockpit(
-                shards,
-                Cockpit.Options(
-                    version: "test", startedAt: 0, compileRules: { _ in .failure(.init(text: "not used")) },
-                    fetchEndOffsets: { _ in .failure(.init(text: "not used")) }))
+            cockpit = TestShop(engines, version) { $0.fitsOnDemand = false }.cockpit
             cockpit.history = history
         }
 
@@ -55,17 +48,13 @@ import Testing
         func receive(_ events: [Event], atOnce: Bool, until end: Int64 = now) {
             for event in events where event.at <= end {
                 let engine = engines[Int(event.customer.utf8.last ?? 0) % 2]
-                Array(event.customer.utf8).withUnsafeBytes { customer in
-                    Array("\(event.kind)-\(event.order)".utf8).withUnsafeBytes { id in
-                        let input = EngineInput(
-                            kind: event.kind, customer: customer, event: id,
-                            order: .init(rebasing: id.suffix("\(event.order)".count)), occurredAt: event.at,
-                            amount: event.kind == .click ? nil : 1_000, isBackfill: true)
-                        #expect(engine.apply(input, at: atOnce ? end : event.at) == .accepted)
-                    }
-                }
+                let outcome = engine.send(
+                    event.kind, event.customer, id: "\(event.kind)-\(event.order)", order: "\(event.order)",
+                    at: event.at, arrivingAt: atOnce ? end : event.at, amount: event.kind == .click ? nil : 1_000,
+                    isBackfill: true)
+                #expect(outcome == .accepted)
             }
-            for engine in engines { repeat { engine.finishSlice(advancingTo: end) } while !engine.isSettled }
+            for engine in engines { engine.settle(at: end) }
         }
 
         /// Runs the reconstructor's check twice, because the first check only notes that a reconstruction is due.

@@ -6,6 +6,7 @@ import HTTPServer
 import History
 import Model
 import Rules
+import ShopSupport
 import Synchronization
 import Testing
 import Worker
@@ -18,22 +19,14 @@ import Worker
     private func shard(
         _ index: Int32, customers: Int, daysBehind: Int64 = 0, warning: String = "quiet"
     ) throws -> StaticShard {
-        let version = Version(
-            engineNumber: Engine.revision, ladders: [],
-            warnings: [WarningSource(name: warning, severity: .low, rule: "recency >= 8")],
-            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
-            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
-        let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
+        let version = Version.shop(warnings: [WarningSource(name: warning, severity: .low, rule: "recency >= 8")])
+        let engine = try version.makeEngine()
         let clock = TestShop.now - daysBehind * TestShop.day
         for number in 0..<customers {
-            Array("c\(index)-\(number)".utf8).withUnsafeBytes { id in
-                let time = clock - 10 * TestShop.day
-                let order = EngineInput(
-                    kind: .purchase, customer: id, event: id, order: id, occurredAt: time, amount: 100)
-                #expect(engine.apply(order, at: time) == .accepted)
-            }
+            #expect(
+                engine.send(.purchase, "c\(index)-\(number)", at: clock - 10 * TestShop.day, amount: 100) == .accepted)
         }
-        if customers > 0 { repeat { engine.finishSlice(advancingTo: clock) } while !engine.isSettled }
+        if customers > 0 { engine.settle(at: clock) }
         return StaticShard(engine, version, index: index)
     }
 

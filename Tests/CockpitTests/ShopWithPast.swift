@@ -6,6 +6,7 @@ import HTTPServer
 import History
 import Model
 import Rules
+import ShopSupport
 import Testing
 
 @testable import Cockpit
@@ -91,28 +92,17 @@ struct ShopWithPast {
 
     private static func shop(_ orders: [Order], _ source: Source) throws -> TestShop {
         let rules = ["orders_total >= 12", "orders_total == 1", "orders_total == 2", nil]
-        let version = Version(
-            engineNumber: Engine.revision,
-            ladders: [LadderSource(name: "tier", rungs: zip(rungs, rules).map { .init(name: $0, rule: $1) })],
-            warnings: [], halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: zone, clockMode: .event,
-            maxFuture: 600_000, money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
-        let engine = Engine(rules: try version.ruleset(), limits: StateLimits(), hashKey: 1)
+        let tier = LadderSource(name: "tier", rungs: zip(rungs, rules).map { .init(name: $0, rule: $1) })
+        let version = Version.shop(ladders: [tier], zone: zone)
+        let engine = try version.makeEngine()
         if source == .files { engine.archive = OrderArchive() }
         func apply(_ kind: EngineInput.Kind, _ order: Order, id: String, amount: Int64?) {
             let occurredAt = time(order.day, order.hour)
             let at = max(occurredAt, time(opening, 0))
-            engine.finishSlice(advancingTo: at)
-            engine.effects.removeAll()
-            Array(order.customer.utf8).withUnsafeBytes { customer in
-                Array("\(kind) \(id)".utf8).withUnsafeBytes { event in
-                    Array(id.utf8).withUnsafeBytes { id in
-                        let input = EngineInput(
-                            kind: kind, customer: customer, event: event, order: id, occurredAt: occurredAt,
-                            amount: amount)
-                        #expect(engine.apply(input, at: at) == .accepted)
-                    }
-                }
-            }
+            engine.skip(to: at)
+            let outcome = engine.send(
+                kind, order.customer, id: "\(kind) \(id)", order: id, at: occurredAt, arrivingAt: at, amount: amount)
+            #expect(outcome == .accepted)
         }
         for (index, order) in orders.enumerated() {
             apply(.purchase, order, id: "o\(index)", amount: order.amount * 100)
@@ -121,9 +111,8 @@ struct ShopWithPast {
             apply(.purchase, order, id: "r\(index)", amount: 5_000)
             apply(.refund, order, id: "r\(index)", amount: nil)
         }
-        engine.finishSlice(advancingTo: source == .files ? zone.end(of: today) : time(today, 12))
-        engine.effects.removeAll()
-        return TestShop(engine, version)
+        engine.skip(to: source == .files ? zone.end(of: today) : time(today, 12))
+        return TestShop([engine], version)
     }
 
     // MARK: Naive computations

@@ -7,6 +7,7 @@ import HTTPServer
 import History
 import Model
 import Rules
+import ShopSupport
 import Testing
 import Worker
 
@@ -34,45 +35,33 @@ struct TestShop {
         _ orders: Orders, ladders: [LadderSource], warnings: [WarningSource] = [], fit: Fit? = nil,
         limits: StateLimits = StateLimits(), followUp: String? = nil
     ) throws {
-        var version = Version(
-            engineNumber: Engine.revision, ladders: ladders, warnings: warnings,
-            halfLives: [7 * TestShop.day, 28 * TestShop.day], zone: .utc, clockMode: .event, maxFuture: 600_000,
-            money: MoneyRules(currency: "USD", exponent: 2), mappings: [.native(topic: "shop")])
-        let engine = Engine(rules: try version.ruleset(), limits: limits, hashKey: 1)
+        var version = Version.shop(ladders: ladders, warnings: warnings)
+        let engine = try version.makeEngine(limits: limits)
         let all = orders.flatMap { customer, orders in orders.map { (customer, $0.daysAgo, $0.amount) } }
         for (index, (customer, daysAgo, amount)) in all.sorted(by: { ($1.1, $0.0) < ($0.1, $1.0) }).enumerated() {
             let at = TestShop.now - daysAgo * TestShop.day
-            TestShop.advance(engine, to: at)
-            Array(customer.utf8).withUnsafeBytes { customer in
-                Array("o\(index)".utf8).withUnsafeBytes { id in
-                    let input = EngineInput(
-                        kind: .purchase, customer: customer, event: id, order: id, occurredAt: at,
-                        amount: abs(amount) * 100)
-                    #expect(engine.apply(input, at: at) == .accepted)
-                    if amount >= 0 { return }
-                    Array("r\(index)".utf8).withUnsafeBytes { event in
-                        let refund = EngineInput(
-                            kind: .refund, customer: customer, event: event, order: id, occurredAt: at, amount: nil)
-                        #expect(engine.apply(refund, at: at) == .accepted)
-                    }
-                }
-            }
+            engine.skip(to: at)
+            #expect(engine.send(.purchase, customer, id: "o\(index)", at: at, amount: abs(amount) * 100) == .accepted)
+            if amount >= 0 { continue }
+            #expect(
+                engine.send(.refund, customer, id: "r\(index)", order: "o\(index)", at: at, amount: nil) == .accepted)
         }
-        TestShop.advance(engine, to: TestShop.now)
+        engine.skip(to: TestShop.now)
         if let fit {
             version = version.with(fit)
             engine.install(try version.ruleset(), limits: limits)
-            TestShop.advance(engine, to: TestShop.now)
+            engine.skip(to: TestShop.now)
         }
-        self.init(engine, version, followUp: followUp)
+        self.init([engine], version, followUp: followUp)
     }
 
+    /// Creates a cockpit with one shard for each engine.
     init(
-        _ engine: Engine, _ version: Version, followUp: String? = nil,
+        _ engines: [Engine], _ version: Version, followUp: String? = nil,
         configure: (inout Cockpit.Options) -> Void = { _ in }
     ) {
         let shards = FollowedShards()
-        shards.start([StaticShard(engine, version)])
+        shards.start(engines.enumerated().map { StaticShard($1, version, index: Int32($0)) })
         var options = Cockpit.Options(
             followUpRule: followUp, version: "test", startedAt: 0,
             compileRules: { _ in .failure(.init(text: "not used")) },
@@ -87,11 +76,6 @@ struct TestShop {
         let shards = FollowedShards()
         shards.start(providers)
         cockpit = Cockpit(shards, try TestShop([:], ladders: []).cockpit.options, followUpStore: followUpStore)
-    }
-
-    private static func advance(_ engine: Engine, to time: Int64) {
-        engine.finishSlice(advancingTo: time)
-        engine.effects.removeAll()
     }
 
     /// Returns `count` orders at intervals of `gap` days, the last of them `silence` days ago.
