@@ -18,7 +18,7 @@ extension TransportTests {
             // Lookups wait for the first confirmed catch-up, and then follow new orders.
             func orders() throws -> Int {
                 let arguments = [
-                    "-s", "--unix-socket", shop.folder.url("socket").path, "http://localhost/v1/profiles/c1",
+                    "-s", "--unix-socket", shop.files.url("socket").path, "http://localhost/v1/profiles/c1",
                 ]
                 return try Command.run("curl", arguments).outputText.firstMatch(of: /"orders_total":(\d+)/).flatMap {
                     Int($0.1)
@@ -30,7 +30,7 @@ extension TransportTests {
             try shop.awaitExpectedState(cockpit)
             let script = Repository.root.appending(path: "Tests/BrokerTests/Support/openapi.py").path()
             // Only Debian's own interpreter can import the Debian package that the script needs.
-            let run = try Command.run("/usr/bin/python3", [script, shop.folder.url("socket").path, "c1"])
+            let run = try Command.run("/usr/bin/python3", [script, shop.files.url("socket").path, "c1"])
             #expect(run.status == 0 && run.outputText.wholeMatch(of: /\d\d+ responses\n/) != nil, "\(run)")
 
             // The health and metrics endpoints need no session and reveal no customer data.
@@ -140,7 +140,7 @@ extension TransportTests {
             let configuration = try shop.writeConfiguration()
             var loads: [URL] = []
             for iteration in 0..<4 {
-                let file = shop.folder.url("load-\(iteration)")
+                let file = shop.files.url("load-\(iteration)")
                 let load = try BackgroundProcess(
                     try Repository.binary(), ["query", "--json", "--offsets", "--config", configuration],
                     environment: ProcessInfo.processInfo.environment, log: file)

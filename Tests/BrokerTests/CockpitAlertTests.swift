@@ -25,7 +25,7 @@ extension TransportTests {
             try first.kill9()
             // Delete the history database. The open alerts must not depend on it.
             for name in ["history.db", "history.db-wal", "history.db-shm"] {
-                try? FileManager.default.removeItem(at: shop.folder.url("cockpit-data/\(name)"))
+                try? FileManager.default.removeItem(at: shop.files.url("cockpit-data/\(name)"))
             }
             let second = try DaemonProcess(yaml, subcommand: "cockpit")
             try second.awaitLog("open=1 events=0")

@@ -10,7 +10,7 @@ extension TransportTests {
         @Test func resultsOutliveThePlaybookItsTopicAndARestart() throws {
             let shop = try ShopWithCockpit("campaigns")
             let trials = "\(shop.fixture.name).trials"
-            let file = shop.folder.url("cockpit-data").appending(path: "campaigns.db").path
+            let file = shop.files.url("cockpit-data").appending(path: "campaigns.db").path
             let topics = "topics: { trials: \(trials), actions: \(shop.fixture.name).actions, "
             let plain =
                 shop.yaml.replacing("topics: { ", with: topics)
@@ -18,8 +18,7 @@ extension TransportTests {
             let playbook =
                 "playbooks: [{ name: nudge, trigger: { warning: quiet }, holdout: 50%, measure: { for: 5d } }]\n"
             func counts() throws -> [Int] {
-                let run = try Command.run(
-                    try Repository.binary(), ["campaigns", "--json", "--config", shop.writeConfiguration()])
+                let run = try shop.command("campaigns", "--json")
                 let response = try? JSONSerialization.jsonObject(with: Data(run.outputText.utf8)) as? [String: Any]
                 guard let campaign = (response?["campaigns"] as? [[String: Any]])?.first else { return [] }
                 let groups = (campaign["arms"] as? [Any] ?? []) + [campaign["baseline"] as Any]

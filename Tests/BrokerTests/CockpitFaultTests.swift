@@ -17,7 +17,7 @@ extension TransportTests {
             let daemon = try shop.startDaemon().awaitReady()
             try shop.fixture.awaitDrained(daemon)
             try daemon.stop()
-            let (events, file) = (try shop.fixture.events().count, shop.folder.url("cockpit-data/history.db"))
+            let (events, file) = (try shop.fixture.events().count, shop.files.url("cockpit-data/history.db"))
             func sql(_ query: String) throws -> Int? {
                 let script =
                     "import sqlite3, sys; print(*sqlite3.connect(sys.argv[1], uri=True).execute(sys.argv[2]).fetchone(), end='')"

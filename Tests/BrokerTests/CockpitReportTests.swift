@@ -8,16 +8,16 @@ import Worker
 extension TransportTests {
     @Suite(.prefersLog) struct CockpitReports {
         /// A shop that runs on event time and has a history of orders.
-        final class Shop {
+        final class Shop: ProcessShop {
             let fixture: DaemonFixture
-            let folder: TemporaryFolder
+            let files: TemporaryFolder
             private let producer: any RecordProducer
             private var sent: [(day: Int, json: String)] = []
             private(set) var today = -1
 
             init(_ label: String) throws {
                 fixture = try DaemonFixture(label, partitions: 2)
-                folder = try TemporaryFolder()
+                files = try TemporaryFolder()
                 producer = try fixture.producer()
             }
 
@@ -25,8 +25,8 @@ extension TransportTests {
                 fixture.yaml {
                     $0.extraYAML = """
                         cockpit:
-                          { listen: "127.0.0.1:0", socket: "\(folder.url("socket").path)", folder: "\(folder.url("cockpit-data").path)",
-                            lists: [ { name: call-today, where: "recency >= 0", sort: -spend_total, limit: 7, folder: "\(folder.url.path)",
+                          { listen: "127.0.0.1:0", socket: "\(files.url("socket").path)", folder: "\(files.url("cockpit-data").path)",
+                            lists: [ { name: call-today, where: "recency >= 0", sort: -spend_total, limit: 7, folder: "\(files.url.path)",
                               mail: [ mei@shop.example ] } ] }
                         """
                 }
@@ -65,22 +65,17 @@ extension TransportTests {
                 try producer.send(NewRecord("c\(number)", json), to: fixture.inputs[0], partition: Int32(number % 2))
             }
 
-            func rfmd(_ arguments: String...) throws -> Command {
-                try Command.run(
-                    try Repository.binary(), arguments + ["--config", try folder.write(yaml, to: "rfmd.yaml")])
-            }
-
             /// Returns the number of customers per tier at the end of `day`, by replaying the events up to then.
             func replayedTierCounts(until day: Int) throws -> [String: Int] {
                 let events = sent.filter { $0.day <= day }.map { $0.json + "\n" }.joined()
-                let file = try folder.write(events, to: "until.ndjson")
+                let file = try files.write(events, to: "until.ndjson")
                 let end = Date(timeIntervalSince1970: 1_735_689_600 + Double(day + 1) * 86_400 - 1)
-                let run = try rfmd(
+                let run = try command(
                     "replay", "--until", end.ISO8601Format(), "--state",
-                    folder.url("state").path, file)
+                    files.url("state").path, file)
                 guard run.status == 0 else { throw UnmetExpectation("rfmd replay failed: \(run.errorText)") }
                 var counts: [String: Int] = [:]
-                for line in try String(contentsOf: folder.url("state"), encoding: .utf8).split(separator: "\n") {
+                for line in try String(contentsOf: files.url("state"), encoding: .utf8).split(separator: "\n") {
                     let customer = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any]
                     if let tier = customer?["tier"] as? String { counts[tier, default: 0] += 1 }
                 }
@@ -91,7 +86,7 @@ extension TransportTests {
             func request(_ path: String, _ parameters: [String: String] = [:], post: String? = nil) throws -> (
                 status: Int, body: [String: Any]
             ) {
-                var arguments = ["-sS", "--max-time", "60", "--unix-socket", folder.url("socket").path]
+                var arguments = ["-sS", "--max-time", "60", "--unix-socket", files.url("socket").path]
                 arguments += parameters.flatMap { ["--url-query", "\($0.key)=\($0.value)"] }
                 if let post { arguments += ["--json", post] }
                 let run = try Command.run(
@@ -131,7 +126,7 @@ extension TransportTests {
         @Test func historyMatchesAReplayOfEachDay() throws {
             let shop = try Shop("daily-counts")
             try shop.simulate(days: 100)
-            let daemon = try DaemonProcess(shop.yaml).awaitReady()
+            let daemon = try shop.start()
             try shop.fixture.awaitDrained(daemon)
             let cockpit = try DaemonProcess(shop.yaml, subcommand: "cockpit")
             let points = try shop.trend(cockpit)
@@ -153,7 +148,7 @@ extension TransportTests {
             #expect(later.filter { $0.key < 100 } == points.filter { $0.key > 44 })
             try second.stop()
             for name in ["history.db", "history.db-wal", "history.db-shm"] {
-                try? FileManager.default.removeItem(at: shop.folder.url("cockpit-data").appending(path: name))
+                try? FileManager.default.removeItem(at: shop.files.url("cockpit-data").appending(path: name))
             }
             let third = try DaemonProcess(shop.yaml, subcommand: "cockpit")
             #expect(try shop.trend(third) == later)
@@ -193,7 +188,7 @@ extension TransportTests {
             // The shop's last day is unfinished, so the period ends a day earlier.
             let period = try #require(tiers["period"] as? [String: Any])
             #expect(period["from"] as? String == "2025-03-11" && period["to"] as? String == "2025-04-09")
-            let count = try shop.rfmd("query", "--moved", "2025-03-11..2025-04-09", "--count").outputText
+            let count = try shop.command("query", "--moved", "2025-03-11..2025-04-09", "--count").outputText
             let flows = try #require(tiers["flows"] as? [[String: Any]])
             #expect(count == "\(flows.reduce(0) { $0 + ($1["customers"] as? Int ?? 0) })\n")
             // The counts in a rules preview must also match their queries.
@@ -228,27 +223,27 @@ extension TransportTests {
 
         /// Checks that a list is written to its folder and passed to the local sendmail.
         private func checkListDelivery(_ shop: Shop) throws {
-            let program = try shop.folder.write(
+            let program = try shop.files.write(
                 "#!/bin/sh\necho \"$@\" > \"$0.sent\"\ncat >> \"$0.sent\"\n", to: "sendmail")
             #expect(chmod(program, 0o755) == 0)
-            let configuration = try shop.folder.write(shop.yaml, to: "rfmd.yaml")
+            let configuration = try shop.writeConfiguration()
             let run = try Command.run(
                 "env",
                 [
-                    "PATH=\(shop.folder.url.path):/usr/bin:/bin", try Repository.binary(), "query", "--config",
+                    "PATH=\(shop.files.url.path):/usr/bin:/bin", try Repository.binary(), "query", "--config",
                     configuration,
                     "--list", "call-today", "--deliver",
                 ])
             #expect(run.status == 0 && run.outputText.hasPrefix("7 customers: "), "\(run.errorText)")
-            let names = try FileManager.default.contentsOfDirectory(atPath: shop.folder.url.path)
+            let names = try FileManager.default.contentsOfDirectory(atPath: shop.files.url.path)
             let file = try #require(names.first { $0.hasPrefix("call-today-") && $0.hasSuffix(".csv") })
-            let table = try Data(contentsOf: shop.folder.url(file))
+            let table = try Data(contentsOf: shop.files.url(file))
             #expect(table.split(separator: 0x0A).count == 8)
             let mail = try String(contentsOfFile: program + ".sent", encoding: .utf8)
             #expect(mail.hasPrefix("-i -- mei@shop.example\nTo: mei@shop.example\nSubject: call-today: 7 customers\n"))
             let attached = try #require(mail.split(separator: "\n\n").last?.split(separator: "\n--").first)
             #expect(Data(base64Encoded: String(attached.replacing("\n", with: ""))) == table)
-            let none = try shop.rfmd("query", "--list", "other")
+            let none = try shop.command("query", "--list", "other")
             #expect(none.status == 64 && none.errorText.contains("the configured lists are call-today"))
         }
 

@@ -89,7 +89,7 @@ extension TransportTests {
             }
             func awaitSurvivor(_ survivor: String, of id: String) throws {
                 let arguments = [
-                    "-s", "--unix-socket", shop.folder.url("socket").path, "http://localhost/v1/customers/\(id)",
+                    "-s", "--unix-socket", shop.files.url("socket").path, "http://localhost/v1/customers/\(id)",
                 ]
                 try wait(for: "\(id) to be \(survivor)", context: daemon.log + cockpit.log) {
                     try Command.run("curl", arguments).outputText.contains(#""customer_id":"\#(survivor)""#)

@@ -6,7 +6,7 @@ import Worker
 
 /// A test installation with one Shopify input and one shard. The commands under test talk to its daemon and its cockpit
 /// (the process that serves the web UI and queries).
-private final class ShopFixture {
+private final class Shop: ProcessShop {
     let fixture: DaemonFixture
     let files: TemporaryFolder
     private let producer: any RecordProducer
@@ -31,14 +31,6 @@ private final class ShopFixture {
         yaml = base.replacingOccurrences(of: "outputs: { topics: { ", with: "outputs: { topics: { " + topics) + queues
     }
 
-    func start(_ command: String = "run", _ arguments: [String] = []) throws -> DaemonProcess {
-        try DaemonProcess(yaml, subcommand: command, arguments: arguments).awaitReady()
-    }
-
-    func rfmd(_ arguments: String...) throws -> Command {
-        try Command.run(try Repository.binary(), arguments + ["--config", try files.write(yaml, to: "rfmd.yaml")])
-    }
-
     func order(_ number: Int, of customer: String, at time: Date, currency: String = "USD") throws {
         let at = ISO8601DateFormatter().string(from: time)
         let json = """
@@ -49,7 +41,7 @@ private final class ShopFixture {
     }
 
     func has(_ customer: String, orders: Int) throws -> Bool {
-        try rfmd("explain", customer, "--json").outputText.contains("\"orders_total\":\(orders),")
+        try command("explain", customer, "--json").outputText.contains("\"orders_total\":\(orders),")
     }
 
     func awaitCustomer(_ customer: String, orders: Int) throws {
@@ -94,7 +86,7 @@ extension TransportTests {
                 deliver: { folder: "\(folder.url("queues").path)", listen: "127.0.0.1:\(ports[1])" }
                 destinations: [{ name: dead, kind: webhook, url: { file: "\(url)" }, secrets: [{ file: "\(secret)" }] }]
                 """
-            let shop = try ShopFixture("marker", features, cluster: cluster)
+            let shop = try Shop("marker", features, cluster: cluster)
             let processes = try ["run", "cockpit", "deliver"].map { try shop.start($0) }
             try shop.order(1, of: marker, at: yesterday)
             try shop.order(2, of: "bystander", at: yesterday)
@@ -125,13 +117,13 @@ extension TransportTests {
                     && Set(found.map(\.kind)) == ["state", "snapshot", "topic", "database", "segment"]
                     && files.allSatisfy { file in found.contains { $0.name.contains(file) } }
             }
-            let erase = try shop.rfmd("erase", marker, "--yes")
+            let erase = try shop.command("erase", marker, "--yes")
             #expect(erase.status == 0 && erase.outputText.contains("erased: \(marker)"), "\(erase.errorText)")
             // Wait for the erasure deadline of one minute. Nothing more is sent, so the cleanup must work on an idle
             // shard.
             sleep(60)
             try wait(for: "the marker to be gone", seconds: 20, context: output) {
-                let run = try shop.rfmd("erase", "--verify", marker, "--log-dir", data)
+                let run = try shop.command("erase", "--verify", marker, "--log-dir", data)
                 output = run.outputText
                 return run.status == 0
             }
@@ -140,38 +132,38 @@ extension TransportTests {
         }
 
         @Test(.needsKafka) func onlyANewOrderBringsAnErasedIDBack() throws {
-            let shop = try ShopFixture("erased", "erasure: { within: 30d }")
+            let shop = try Shop("erased", "erasure: { within: 30d }")
             var daemon = try shop.start()
             var cockpit = try shop.start("cockpit")
             try shop.order(1, of: marker, at: yesterday, currency: "CHF")
             try shop.order(2, of: marker, at: yesterday)
             try shop.awaitCustomer(marker, orders: 1)
-            #expect(try shop.rfmd("dlq", "show", "0:0").outputText.contains(marker))
-            #expect(try shop.rfmd("erase", marker).status == 64)
+            #expect(try shop.command("dlq", "show", "0:0").outputText.contains(marker))
+            #expect(try shop.command("erase", marker).status == 64)
 
             try daemon.stop()
-            #expect(try shop.rfmd("erase", marker, "--yes").errorText.contains("stays queued"))
-            #expect(try shop.rfmd("recount").errorText.contains("has not been carried out"))
+            #expect(try shop.command("erase", marker, "--yes").errorText.contains("stays queued"))
+            #expect(try shop.command("recount").errorText.contains("has not been carried out"))
             daemon = try shop.start()
-            #expect(try shop.rfmd("erase", marker, "--yes").status == 0)
+            #expect(try shop.command("erase", marker, "--yes").status == 0)
 
-            #expect(try shop.rfmd("dlq", "show", "0:0").errorText.contains("refers to an erased customer"))
-            #expect(try shop.rfmd("dlq", "replay", "--all").outputText.contains("1 skipped: it refers to an erased"))
-            #expect(try shop.rfmd("dlq", "replay", "--all", "--force").status == 0)
+            #expect(try shop.command("dlq", "show", "0:0").errorText.contains("refers to an erased customer"))
+            #expect(try shop.command("dlq", "replay", "--all").outputText.contains("1 skipped: it refers to an erased"))
+            #expect(try shop.command("dlq", "replay", "--all", "--force").status == 0)
             try shop.order(2, of: marker, at: yesterday)
             let export = try shop.files.write(
                 "order_id,customer_id,date,total\n90,\(marker),2025-01-02,5.00\n91,imported,2025-01-03,6.00\n",
                 to: "orders.csv")
-            let sent = try shop.rfmd("import", export, "--zone", "UTC", "--currency", "USD", "--send")
+            let sent = try shop.command("import", export, "--zone", "UTC", "--currency", "USD", "--send")
             #expect(sent.status == 0, "\(sent.errorText)")
             try shop.awaitCustomer("imported", orders: 1)
-            #expect(try shop.rfmd("explain", marker).status == 1)
+            #expect(try shop.command("explain", marker).status == 1)
 
             for (number, recounts) in [(10, false), (11, true)] {
                 try cockpit.stop()
                 try daemon.stop()
                 if recounts {
-                    let recount = try shop.rfmd("recount")
+                    let recount = try shop.command("recount")
                     let deleted = try #require(recount.outputText.firstMatch(of: /deleted: the former state .*/)).0
                     #expect(deleted.contains(".requests") && !deleted.contains(".erased"), "\(deleted)")
                 } else {
@@ -184,7 +176,7 @@ extension TransportTests {
                 cockpit = try shop.start("cockpit")
                 try shop.order(number, of: "witness-\(number)", at: yesterday)
                 try shop.awaitCustomer("witness-\(number)", orders: 1)
-                #expect(try shop.rfmd("explain", marker).status == 1)
+                #expect(try shop.command("explain", marker).status == 1)
             }
             try shop.order(20, of: marker, at: Date())
             try shop.awaitCustomer(marker, orders: 1)
@@ -192,50 +184,51 @@ extension TransportTests {
         }
 
         @Test func anEmailAddressIsErasedRegardlessOfLetterCaseAndEvenIfIgnored() throws {
-            let shop = try ShopFixture("spelling", "erasure: { within: 30d }\nidentity: { ignore: [\"till@*\"] }")
+            let shop = try Shop("spelling", "erasure: { within: 30d }\nidentity: { ignore: [\"till@*\"] }")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             try shop.order(1, of: "ann@example.org", at: yesterday)
             try shop.awaitCustomer("ann@example.org", orders: 1)
-            #expect(try shop.rfmd("merge", "ann@example.org", "till@example.org").errorText.contains("identity.ignore"))
-            #expect(try shop.rfmd("erase", "till@example.org", "--yes").status == 0)
-            #expect(try shop.rfmd("erase", "Ann@Example.org", "--yes").status == 0)
-            try wait(for: "the erasure") { try shop.rfmd("explain", "ann@example.org").status == 1 }
+            #expect(
+                try shop.command("merge", "ann@example.org", "till@example.org").errorText.contains("identity.ignore"))
+            #expect(try shop.command("erase", "till@example.org", "--yes").status == 0)
+            #expect(try shop.command("erase", "Ann@Example.org", "--yes").status == 0)
+            try wait(for: "the erasure") { try shop.command("explain", "ann@example.org").status == 1 }
             for process in [cockpit, daemon] { try process.stop() }
         }
 
         @Test(.needsKafka) func identityAloneEnablesMergesButNotErasures() throws {
-            let shop = try ShopFixture("merged", "identity: { max_ids: 2 }")
+            let shop = try Shop("merged", "identity: { max_ids: 2 }")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             try shop.order(1, of: "old", at: yesterday)
             try shop.order(2, of: "new", at: yesterday)
             try shop.awaitCustomer("new", orders: 1)
-            let preview = try shop.rfmd("merge", "old", "new", "--dry-run")
+            let preview = try shop.command("merge", "old", "new", "--dry-run")
             #expect(
                 preview.outputText.contains("21.00") && preview.outputText.contains("A merge cannot be undone"),
                 "\(preview.errorText)")
-            #expect(try shop.rfmd("merge", "old", "new").status == 64)
-            #expect(try shop.rfmd("merge", "old", "new", "--yes").outputText.contains("merged: old into new"))
+            #expect(try shop.command("merge", "old", "new").status == 64)
+            #expect(try shop.command("merge", "old", "new", "--yes").outputText.contains("merged: old into new"))
             try shop.awaitCustomer("new", orders: 2)
-            #expect(try shop.rfmd("merge", "new", "old").outputText.contains("already belong"))
-            #expect(try shop.rfmd("merge", "third", "old", "--yes").errorText.contains("max_ids"))
+            #expect(try shop.command("merge", "new", "old").outputText.contains("already belong"))
+            #expect(try shop.command("merge", "third", "old", "--yes").errorText.contains("max_ids"))
 
-            #expect(try shop.rfmd("erase", "new", "--yes").status == 78)
+            #expect(try shop.command("erase", "new", "--yes").status == 78)
             try daemon.stop()
-            let lost = try shop.rfmd("recount", "--undo-merge", "old").outputText
+            let lost = try shop.command("recount", "--undo-merge", "old").outputText
             #expect(lost.contains("merge --yes") && lost.contains(" old new\n"), "\(lost)")
             let restarted = try shop.start()
             let request = NewRecord("new", #"{"type":"erase","event_id":"e1","customer_id":"new"}"#)
             try shop.fixture.producer().send([request], to: "\(shop.fixture.name).requests")
-            try wait(for: "a dead letter") { try shop.rfmd("dlq", "list").outputText.contains("erasure_off") }
+            try wait(for: "a dead letter") { try shop.command("dlq", "list").outputText.contains("erasure_off") }
             withExtendedLifetime([cockpit, restarted]) {}
         }
 
         @Test func anOldImportedOrderMovesToAnotherCustomerWithoutTheOtherOrders() throws {
-            let shop = try ShopFixture("moved", "identity: {}")
+            let shop = try Shop("moved", "identity: {}")
             let (daemon, cockpit) = (try shop.start(), try shop.start("cockpit"))
             func send(_ rows: String) throws {
                 let export = try shop.files.write("order_id,customer_id,date,total\n" + rows, to: "orders.csv")
-                let sent = try shop.rfmd("import", export, "--zone", "UTC", "--currency", "USD", "--send")
+                let sent = try shop.command("import", export, "--zone", "UTC", "--currency", "USD", "--send")
                 #expect(sent.status == 0, "\(sent.errorText)")
             }
             let rows = "90,giver,2020-01-01,5.00\n91,giver,2020-01-02,10.50\n"

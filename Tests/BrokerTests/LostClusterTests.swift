@@ -6,12 +6,11 @@ import TestSupport
 import Testing
 import Worker
 
-private final class Shop {
+private final class Shop: ProcessShop {
     let fixture: DaemonFixture
     let files: TemporaryFolder
     var features: String
     var snapshotEvery = "1h"
-    var night: String { files.url("night.rfmbackup").path }
     /// Every order so far, for sending them again.
     private var orders: [NewRecord] = []
 
@@ -20,7 +19,7 @@ private final class Shop {
         (fixture.hasIdentity, fixture.hasErasure) = (features.contains("identity"), features.contains("erasure"))
     }
 
-    private var yaml: String {
+    var yaml: String {
         fixture.yaml {
             ($0.clock, $0.emitFrom, $0.snapshotEvery) = ("wall", "first-start", snapshotEvery)
             $0.properties[0...1] = [("session.timeout.ms", "2000"), ("heartbeat.interval.ms", "300")]
@@ -32,21 +31,6 @@ private final class Shop {
                 \(features)
                 """
         }
-    }
-
-    private func run(_ arguments: [String]) throws -> Command {
-        try Command.run(Repository.binary(), arguments + ["--config", files.write(yaml, to: "rfmd.yaml")])
-    }
-
-    /// Runs a command, and returns all that it printed.
-    @discardableResult func rfmd(_ arguments: String..., status: Int32 = 0) throws -> String {
-        let result = try run(arguments)
-        try #require(result.status == status, "\(arguments): \(result.outputText)\(result.errorText)")
-        return result.outputText + result.errorText
-    }
-
-    func start(_ arguments: String...) throws -> DaemonProcess {
-        try DaemonProcess(yaml, arguments: arguments).awaitReady()
     }
 
     func order(_ customers: [String], optingOut: Bool = false) throws {
@@ -75,18 +59,8 @@ private final class Shop {
             })
     }
 
-    /// Waits until a new backup has these customers, which also means that any catch-up has ended.
     func awaitCustomers(_ expected: some Sequence<String>, savingTo path: String? = nil) throws {
-        let (file, expected) = (path ?? files.url("probe.rfmbackup").path, Set(expected))
-        var found = ""
-        try wait(for: "\(expected.sorted())", context: found) {
-            let saved = try run(["backup", file])
-            found = saved.errorText
-            if saved.status != 0 { return false }
-            let customers = try customers(in: file)
-            found = "\(customers.sorted())"
-            return customers == expected
-        }
+        try awaitBackup(with: Set(expected), savingTo: path, read: customers)
     }
 
     /// Leaves nothing in Kafka but an empty input.
@@ -115,7 +89,7 @@ extension BrokerTests {
         private func tradeAndLoseCluster(_ shop: Shop) throws {
             let daemon = try shop.start()
             try shop.order(early)
-            try shop.awaitCustomers(early.map { "\($0),1" }, savingTo: shop.night)
+            try shop.awaitCustomers(early.map { "\($0),1" }, savingTo: shop.backup)
             try shop.order(late.dropLast())
             try shop.order(["c19"], optingOut: true)
             try shop.awaitCustomers(everyone)
@@ -129,13 +103,13 @@ extension BrokerTests {
             let saved = shop.files.url("x.rfmbackup").path
             #expect(try shop.rfmd("backup", saved, status: 1).contains("the contact ledger is not in the backup"))
             #expect(try shop.customers(in: saved) == everyone)
-            #expect(try shop.rfmd("backup", shop.night, status: 1).contains("night.rfmbackup.partial"))
+            #expect(try shop.rfmd("backup", shop.backup, status: 1).contains("night.rfmbackup.partial"))
 
-            let exact = try shop.rfmd("restore", shop.night, "--exact", "--dry-run")
+            let exact = try shop.rfmd("restore", shop.backup, "--exact", "--dry-run")
             #expect(exact.contains("holds 10 customers") && exact.contains(/Set aside \d snapshots in/), "\(exact)")
             // The second run finds the first one's snapshots in place of the daemon's.
             for _ in 0..<2 {
-                let plan = try shop.rfmd("restore", shop.night, "--yes")
+                let plan = try shop.rfmd("restore", shop.backup, "--yes")
                 #expect(plan.contains("of 2 partitions from the snapshots") && plan.contains("20 customers"), "\(plan)")
             }
             let daemon = try shop.start()
@@ -150,7 +124,7 @@ extension BrokerTests {
         @Test func aLaterRecountDoesNotLoseTheRestoredOrders() throws {
             let shop = try Shop("outlived")
             try tradeAndLoseCluster(shop)
-            try shop.rfmd("restore", shop.night, "--yes")
+            try shop.rfmd("restore", shop.backup, "--yes")
             for isFirst in [true, false] {
                 let daemon = try shop.start()
                 try shop.awaitCustomers(everyone)
@@ -203,7 +177,7 @@ extension BrokerTests {
             try admin.deleteRecords(
                 before: (0..<2).map { (TopicPartition(topic: shop.fixture.outputs.journal, partition: $0), -1) })
             shop.snapshotEvery = "1s"
-            daemon = try shop.start("--rebuild")
+            daemon = try shop.start("run", ["--rebuild"])
             try wait(for: "both shards' snapshots to be set aside", context: daemon.log) {
                 // A shard cleans up with the commit that follows a snapshot.
                 try shop.order(late)

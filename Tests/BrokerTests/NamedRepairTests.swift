@@ -7,16 +7,16 @@ import Testing
 import Worker
 
 extension BrokerTests {
-    @Suite struct NamedRepairs {
+    @Suite struct NamedRepairs: ProcessShop {
         private let fixture: DaemonFixture
-        private let files: TemporaryFolder
+        let files: TemporaryFolder
 
         init() throws {
             (fixture, files) = (try DaemonFixture("named", partitions: 1), try TemporaryFolder())
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
         }
 
-        private var yaml: String {
+        var yaml: String {
             fixture.yaml {
                 ($0.clock, $0.emitFrom) = ("wall", "first-start")
                 $0.properties[0...1] = [("session.timeout.ms", "3000"), ("heartbeat.interval.ms", "300")]
@@ -31,10 +31,6 @@ extension BrokerTests {
             }
         }
 
-        @discardableResult private func rfmd(_ arguments: String...) throws -> Command {
-            try Command.run(Repository.binary(), arguments + ["--config", files.write(yaml, to: "rfmd.yaml")])
-        }
-
         private func order(_ id: String) throws {
             let time = ISO8601DateFormatter().string(from: Date())
             try fixture.producer().send([NewRecord(id, purchase(id, id, "9.00", time))], to: fixture.inputs[0])
@@ -44,7 +40,7 @@ extension BrokerTests {
             let probe = files.url("probe.rfmbackup").path
             var found: [String] = []
             try wait(for: "\(expected)", context: "\(found)\n\(daemon.log)") {
-                guard try rfmd("backup", probe).status == 0 else { return false }
+                guard try command("backup", probe).status == 0 else { return false }
                 let rows = try Command.run(Repository.binary(), ["query", "--state", probe, "--json"]).outputText
                 found = rows.matches(of: /"customer_id":"(\w+)"/).map { String($0.1) }.sorted()
                 return found == expected
@@ -55,7 +51,7 @@ extension BrokerTests {
         private func lose(_ topics: [String], repair: String, customers: [String]) throws {
             for topic in topics { try fixture.cluster.delete(topic) }
             try DaemonProcess(yaml).runRepair(containing: repair)
-            #expect(try !rfmd("status").errorText.contains("To repair this"))
+            #expect(try !command("status").errorText.contains("To repair this"))
             let daemon = try DaemonProcess(yaml).awaitReady()
             try awaitCustomers(customers, daemon)
             try daemon.stop()
@@ -65,10 +61,10 @@ extension BrokerTests {
             let daemon = try DaemonProcess(yaml).awaitReady()
             for id in ["ann", "old", "gone"] { try order(id) }
             try awaitCustomers(["ann", "gone", "old"], daemon)
-            try rfmd("merge", "old", "ann", "--yes")
-            try rfmd("erase", "gone", "--yes")
+            try command("merge", "old", "ann", "--yes")
+            try command("erase", "gone", "--yes")
             try awaitCustomers(["ann"], daemon)
-            try #require(try rfmd("backup").status == 0)
+            try #require(try command("backup").status == 0)
             try order("bo")
             try awaitCustomers(["ann", "bo"], daemon)
             try daemon.stop()

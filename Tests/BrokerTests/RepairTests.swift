@@ -6,9 +6,9 @@ import Testing
 import Worker
 
 extension BrokerTests {
-    @Suite final class Repairs {
+    @Suite final class Repairs: ProcessShop {
         private let fixture: DaemonFixture
-        private let files: TemporaryFolder
+        let files: TemporaryFolder
         /// The wrong mapping reads the tax as the amount, and counts test orders.
         private var isCorrected = false
         private var hasBackupFolder = true
@@ -46,13 +46,9 @@ extension BrokerTests {
                 """
         }
 
-        @discardableResult private func rfmd(_ arguments: String..., status: Int32 = 0) throws -> String {
+        var yaml: String {
             let topic = fixture.outputs.deadLetters
-            let path = try files.write(
-                fixture.yaml(configure).replacing(topic, with: topic + deadLetterSuffix), to: "rfmd.yaml")
-            let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
-            try #require(result.status == status, "\(result.errorText)")
-            return result.outputText + result.errorText
+            return fixture.yaml(configure).replacing(topic, with: topic + deadLetterSuffix)
         }
 
         private func send(_ number: Int, _ customer: String, _ kind: String = "sale", _ more: String = "") throws {

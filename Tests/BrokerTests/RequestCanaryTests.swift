@@ -149,7 +149,7 @@ extension TransportTests {
 
         private func clients(of shop: ShopWithCockpit, _ cockpit: DaemonProcess) throws -> [(Role, CanaryClient)] {
             let address = String(try #require(cockpit.log.firstMatch(of: #/http://(127\.0\.0\.1:\d+)/#)).1)
-            let local = CanaryClient(address: shop.folder.url("socket").path)
+            let local = CanaryClient(address: shop.files.url("socket").path)
             let withTokens = try [Role.viewer, .editor, .manager].map { role in
                 let parameters = ["id": "\(role)", "role": "\(role)"]
                 let created = try local.send([CanaryRequest(method: "POST", path: "/tokens", parameters: parameters)])

@@ -9,10 +9,9 @@ import Testing
 import Worker
 
 extension TransportTests {
-    @Suite(.prefersLog) struct RestoreAccidents {
+    @Suite(.prefersLog) struct RestoreAccidents: ProcessShop {
         private let fixture: DaemonFixture
-        private let files: TemporaryFolder
-        private var backup: String { files.url("night.rfmbackup").path }
+        let files: TemporaryFolder
 
         init() throws {
             let ladders = ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"]
@@ -20,7 +19,7 @@ extension TransportTests {
             (fixture.hasTags, fixture.hasPlaybooks) = (true, true)
         }
 
-        private var yaml: String {
+        var yaml: String {
             fixture.yaml {
                 $0.extraYAML = """
                     cockpit:
@@ -35,18 +34,6 @@ extension TransportTests {
                       - { name: survey, trigger: { warning: silent }, wait: 50d }
                     """
             }
-        }
-
-        /// Runs a command, and returns all that it printed.
-        @discardableResult private func rfmd(_ arguments: String..., input: String = "") throws -> String {
-            let config = try files.write(yaml, to: "rfmd.yaml")
-            let run = try Command.run(Repository.binary(), arguments + ["--config", config], input: Data(input.utf8))
-            try #require(run.status == 0, "\(arguments): \(run.outputText)\(run.errorText)")
-            return run.outputText + run.errorText
-        }
-
-        private func startCockpit() throws -> DaemonProcess {
-            try DaemonProcess(yaml, subcommand: "cockpit").awaitReady()
         }
 
         private func send(_ type: String, _ ids: String..., day: Int64, to daemon: DaemonProcess) throws {
@@ -86,9 +73,9 @@ extension TransportTests {
         }
 
         @Test func aLostFolderIsNamedAndNobodyRegainsAccessUnasked() throws {
-            let daemon = try DaemonProcess(yaml).awaitReady()
+            let daemon = try start()
             try send("purchase", "ann", day: 0, to: daemon)
-            var cockpit = try startCockpit()
+            var cockpit = try start("cockpit")
             let tokens = try ["leaked", "till"].map { try rfmd("cockpit", "token", "create", $0) }
             try rfmd("cockpit", "user", "mei", input: "12345678\n")
             try rfmd("backup", backup)
@@ -102,7 +89,7 @@ extension TransportTests {
             for loss in ["saved segments", "new tokens", "new users", "follow-up marks", "cockpit token confirm"] {
                 #expect(plan.contains(loss), "\(plan)")
             }
-            cockpit = try startCockpit()
+            cockpit = try start("cockpit")
             #expect(try statuses() == ["401", "401", "401"])
             #expect(try rfmd("cockpit", "token", "list").matches(of: /unconfirmed\n/).count == 2)
             try rfmd("cockpit", "token", "confirm", "till")
@@ -119,7 +106,7 @@ extension TransportTests {
 
             try loseFolder()
             try rfmd("restore", backup, "--yes", "--keep-access")
-            cockpit = try startCockpit()
+            cockpit = try start("cockpit")
             #expect(try statuses() == ["200", "200", "401"])
             #expect(try rfmd("cockpit", "user").contains(/mei +work\n/))
             try cockpit.stop()
@@ -127,15 +114,15 @@ extension TransportTests {
 
         /// Both cases begin like a move. If the services run on instead, the backup no longer knows who has access.
         @Test(arguments: [true, false]) func aBackupOfAStoppedCockpitKeepsAccessOnlyInAMove(isMove: Bool) throws {
-            var daemon = try DaemonProcess(yaml).awaitReady()
+            var daemon = try start()
             try send("purchase", "ann", day: 0, to: daemon)
-            var cockpit = try startCockpit()
+            var cockpit = try start("cockpit")
             let token = try rfmd("cockpit", "token", "create", "till")
             try rfmd("cockpit", "user", "mei", input: "12345678\n")
             for process in [cockpit, daemon] { try process.stop() }
             try rfmd("backup", backup)
             if !isMove {
-                (daemon, cockpit) = (try DaemonProcess(yaml).awaitReady(), try startCockpit())
+                (daemon, cockpit) = (try start(), try start("cockpit"))
                 try send("purchase", "ann", day: 1, to: daemon)
                 try rfmd("cockpit", "token", "revoke", "till")
                 for process in [cockpit, daemon] { try process.stop() }
@@ -148,7 +135,7 @@ extension TransportTests {
                 #expect(plan.contains(words) == isMove, "\(plan)")
             }
             for words in ["MISSING", "stay OFF"] { #expect(plan.contains(words) != isMove, "\(plan)") }
-            cockpit = try startCockpit()
+            cockpit = try start("cockpit")
             #expect(try status(of: token, at: cockpit) == (isMove ? "200" : "401"))
             #expect(try rfmd("cockpit", "user").contains(/mei +work\n/) == isMove)
             try cockpit.stop()
@@ -160,20 +147,20 @@ extension TransportTests {
 
         /// The daemon commits nothing after the backup, so this accident leaves the same evidence as a move.
         @Test func aTokenRevokedWhileTheDaemonIsIdleStaysOff() throws {
-            let daemon = try DaemonProcess(yaml).awaitReady()
+            let daemon = try start()
             try send("purchase", "ann", day: 0, to: daemon)
-            var cockpit = try startCockpit()
+            var cockpit = try start("cockpit")
             let token = try rfmd("cockpit", "token", "create", "leaked")
             for process in [cockpit, daemon] { try process.stop() }
             try rfmd("backup", backup)
-            cockpit = try startCockpit()
+            cockpit = try start("cockpit")
             try rfmd("cockpit", "token", "revoke", "leaked")
             try cockpit.stop()
 
             try loseFolder()
             let plan = try rfmd("restore", backup, "--yes")
             #expect(plan.contains(#"token "leaked""#), "\(plan)")
-            cockpit = try startCockpit()
+            cockpit = try start("cockpit")
             let response = try status(of: token, at: cockpit)
             withKnownIssue("only the lost folder knew of the revocation") { #expect(response == "401") }
             try cockpit.stop()
@@ -193,8 +180,8 @@ extension TransportTests {
 
         /// Only the cockpit's folder survives. "known" is a customer of the backup, and "late" is not.
         @Test(.needsKafka) func aLostClusterNamesItsPausesAndRepeatsNoRecordedAction() throws {
-            var daemon = try DaemonProcess(yaml).awaitReady()
-            let cockpit = try startCockpit()
+            var daemon = try start()
+            let cockpit = try start("cockpit")
             try send("purchase", "known", day: 0, to: daemon)
             try rfmd("backup", backup)
             try pause("survey")
@@ -221,7 +208,7 @@ extension TransportTests {
             ]
             for warning in warnings { #expect(plan.contains(warning), "\(plan)") }
 
-            daemon = try DaemonProcess(yaml).awaitReady()
+            daemon = try start()
             try daemon.awaitLog("code=actions_paused")
             try wait(for: "the end of the catch-up", context: daemon.log) {
                 let probe = ["backup", files.url("probe").path, "--config", daemon.configuration]

@@ -6,12 +6,11 @@ import TestSupport
 import Testing
 import Worker
 
-private final class Shop {
+private final class Shop: ProcessShop {
     let fixture: DaemonFixture
     let files: TemporaryFolder
     var features: String
     var hasIntake: Bool
-    var backup: String { files.url("night.rfmbackup").path }
     private let producer: any RecordProducer
     private var orders = 0
     private let isEditable: Bool
@@ -47,15 +46,6 @@ private final class Shop {
         try producer.send([NewRecord(key: key, value: value)], to: fixture.outputs.versions)
     }
 
-    /// Runs a command, and returns all that it printed.
-    @discardableResult func rfmd(_ arguments: String..., status: Int32 = 0) throws -> String {
-        let run = try Command.run(Repository.binary(), arguments + ["--config", files.write(yaml, to: "rfmd.yaml")])
-        try #require(run.status == status, "\(arguments): \(run.outputText)\(run.errorText)")
-        return run.outputText + run.errorText
-    }
-
-    func start() throws -> DaemonProcess { try DaemonProcess(yaml).awaitReady() }
-
     func order(_ customers: String...) throws {
         for id in customers {
             orders += 1
@@ -67,20 +57,14 @@ private final class Shop {
         }
     }
 
-    /// Waits until a new backup has these order counts, which also means that any catch-up has ended.
+    /// Waits until a new backup has these order counts.
     func awaitOrders(_ expected: String, savingTo path: String? = nil) throws {
-        let (file, config) = (path ?? files.url("probe.rfmbackup").path, try files.write(yaml, to: "rfmd.yaml"))
-        var found = ""
-        try wait(for: expected, context: found) {
-            let saved = try Command.run(Repository.binary(), ["backup", file, "--config", config])
-            found = saved.errorText
-            if saved.status != 0 { return false }
+        try awaitBackup(with: expected, savingTo: path) { file in
             let query = ["query", "--state", file, "--json"]
             let rows = try Command.run(Repository.binary(), query).outputText.split(whereSeparator: \.isNewline)
-            found = rows.compactMap { $0.firstMatch(of: /"customer_id":"(\w+)".*"orders_total":(\d+)/) }.map {
+            return rows.compactMap { $0.firstMatch(of: /"customer_id":"(\w+)".*"orders_total":(\d+)/) }.map {
                 "\($0.1),\($0.2)"
             }.sorted().joined(separator: " ")
-            return found == expected
         }
     }
 

@@ -8,22 +8,18 @@ import Worker
 
 extension BrokerTests {
     @Suite struct ValidateAndReplay {
-        private struct Shop {
+        private struct Shop: ProcessShop {
             let fixture: DaemonFixture
-            let folder: TemporaryFolder
-            let configuration: String
+            let files: TemporaryFolder
+            let yaml: String
 
             /// `inputs` takes the fixture's topic names and returns the YAML for the configuration's inputs.
             init(_ label: String, _ inputs: ([String]) -> String) throws {
                 let name = "\(label)-\(UUID().uuidString.prefix(6).lowercased())"
                 fixture = try DaemonFixture(label, inputs: ["\(name).orders", "\(name).clicks"], partitions: 3)
-                folder = try TemporaryFolder()
-                let yaml = inputs(fixture.inputs)
-                configuration = try folder.write(fixture.yaml { $0.inputYAML = yaml }, to: "rfmd.yaml")
-            }
-
-            func rfmd(_ arguments: String...) throws -> Command {
-                try Command.run(try Repository.binary(), arguments + ["--config", configuration])
+                files = try TemporaryFolder()
+                let inputYAML = inputs(fixture.inputs)
+                yaml = fixture.yaml { $0.inputYAML = inputYAML }
             }
 
             /// Lists the topics and consumer groups, which are the only things that a command could leave behind in
@@ -58,8 +54,8 @@ extension BrokerTests {
             try producer.send(
                 [NewRecord("order-1", click("c1", "e", "2025-02-01T09:00:00Z"))], to: shop.fixture.inputs[1])
             let before = try shop.topicsAndGroups()
-            let state = shop.folder.url("state").path
-            let fromTopics = try shop.rfmd(
+            let state = shop.files.url("state").path
+            let fromTopics = try shop.command(
                 "replay", "--topic", shop.fixture.inputs[0], "--topic", shop.fixture.inputs[1], "--state", state)
             #expect(fromTopics.status == 0, "\(fromTopics.errorText)")
             #expect(fromTopics.errorText.contains("{\"consumed\":385,\"accepted\":384,"), "\(fromTopics.errorText)")
@@ -76,9 +72,9 @@ extension BrokerTests {
             for (number, topic) in shop.fixture.inputs.enumerated() {
                 let lines = try shop.fixture.read(topic).filter { $0.key != Array("order-1".utf8) }.map(\.valueText)
                 let sorted = lines.sorted { time($0) < time($1) }
-                files.append(try shop.folder.write(sorted.joined(separator: "\n"), to: "events-\(number)"))
+                files.append(try shop.files.write(sorted.joined(separator: "\n"), to: "events-\(number)"))
             }
-            let fromFiles = try shop.rfmd(
+            let fromFiles = try shop.command(
                 "replay", "--input", "\(shop.fixture.inputs[1])=\(files[1])", "--input",
                 "\(shop.fixture.inputs[0])=\(files[0])")
             #expect(fromFiles.status == 0 && !fromFiles.outputText.isEmpty, "\(fromFiles.errorText)")
@@ -110,15 +106,15 @@ extension BrokerTests {
                 try producer.send([NewRecord("order-1", order)], to: topic, partition: 2)
             }
             let before = try shop.topicsAndGroups()
-            let direct = try shop.rfmd("validate", "--topic", shop.fixture.inputs[0])
+            let direct = try shop.command("validate", "--topic", shop.fixture.inputs[0])
             #expect(direct.status == 0 && direct.outputText.hasSuffix("\n    intake: true\n"), "\(direct.errorText)")
             #expect(direct.outputText.contains("\n\(shop.fixture.inputs[0])[2]@0\n"), "\(direct.outputText)")
-            let mapped = try shop.rfmd("validate", "--topic", shop.fixture.inputs[1])
+            let mapped = try shop.command("validate", "--topic", shop.fixture.inputs[1])
             #expect(mapped.status == 0 && mapped.outputText.hasSuffix("\n1 record:\n     1  purchase\n"))
-            let none = try shop.rfmd("replay", "--topic", shop.fixture.inputs[0])
+            let none = try shop.command("replay", "--topic", shop.fixture.inputs[0])
             #expect(none.status == 1)
             #expect(none.errorText.contains("no record could be used (1 rejected: key_mismatch)"))
-            let other = try shop.rfmd("validate", "--topic", "nowhere", "--input", shop.fixture.inputs[0])
+            let other = try shop.command("validate", "--topic", "nowhere", "--input", shop.fixture.inputs[0])
             #expect(other.status == 1 && other.errorText.contains("there is no topic 'nowhere'"))
             let after = try shop.topicsAndGroups()
             #expect(after.subtracting(before) == [])

@@ -4,9 +4,9 @@ import Foundation
 import TestSupport
 import Worker
 
-final class ShopWithCockpit {
+final class ShopWithCockpit: ProcessShop {
     let fixture: DaemonFixture
-    let folder: TemporaryFolder
+    let files: TemporaryFolder
     private let producer: any RecordProducer
     private var day = 0
     private var count = 0
@@ -18,7 +18,7 @@ final class ShopWithCockpit {
 
     init(_ label: String) throws {
         fixture = try DaemonFixture(label, partitions: 2)
-        folder = try TemporaryFolder()
+        files = try TemporaryFolder()
         producer = try fixture.producer()
         inputs = fixture.inputs
     }
@@ -32,7 +32,7 @@ final class ShopWithCockpit {
             $0.inputYAML = inputs.map { "  - { topic: \($0) }" }.joined(separator: "\n") + mappedInputsYAML
             $0.clock = clock
             $0.extraYAML = """
-                cockpit: { listen: "127.0.0.1:0", socket: "\(folder.url("socket").path)", folder: "\(folder.url("cockpit-data").path)" }
+                cockpit: { listen: "127.0.0.1:0", socket: "\(files.url("socket").path)", folder: "\(files.url("cockpit-data").path)" }
 
                 """
         }
@@ -86,17 +86,10 @@ final class ShopWithCockpit {
 
     // MARK: State
 
-    /// Writes the configuration to a file and returns its path.
-    func writeConfiguration() throws -> String { try folder.write(yaml("a"), to: "rfmd.yaml") }
-
-    private func rfmd(_ arguments: [String]) throws -> Command {
-        try Command.run(try Repository.binary(), arguments + ["--config", writeConfiguration()])
-    }
-
     /// Returns the state that `rfmd replay` computes from the input records, one line per customer.
     func replayedState() throws -> [String] {
-        let state = folder.url("state").path
-        let run = try rfmd(["replay", "--state", state] + inputs.flatMap { ["--topic", $0] })
+        let state = files.url("state").path
+        let run = try command(["replay", "--state", state] + inputs.flatMap { ["--topic", $0] })
         guard run.status == 0 else { throw UnmetExpectation("rfmd replay failed: \(run.errorText)") }
         return try String(contentsOfFile: state, encoding: .utf8).split(separator: "\n").map { String($0) }
     }
@@ -104,13 +97,13 @@ final class ShopWithCockpit {
     /// Returns the cockpit's customers without their scores. The scores come from a model that the cockpit fits only
     /// for display, so a replay has none.
     func queriedState() throws -> [String] {
-        let lines = try rfmd(["query", "--json", "--sort", "customer_id"]).outputText.split(separator: "\n")
+        let lines = try command("query", "--json", "--sort", "customer_id").outputText.split(separator: "\n")
         return lines.map { String($0.replacing(/,"scores":\{[^}]*\}/, with: "")) }
     }
 
     /// Returns the `as_of` time of the cockpit's result for a customer, or nil if the customer is unknown.
     func asOfTime(of customer: String) throws -> Date? {
-        let result = try rfmd(["explain", customer, "--json"]).outputText
+        let result = try command("explain", customer, "--json").outputText
         guard let text = result.firstMatch(of: /"as_of":"([^"]+)"/)?.1 else { return nil }
         return try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
     }
