@@ -21,7 +21,7 @@ private struct EditedShop {
             "edits", partitions: 1,
             ladders: ["card", "engagement", "learner", "rfm_group", "subscription", "value_group"])
         (topics.hasTags, topics.hasPlaybooks) = (true, true)
-        let (port, folder) = (try TestCluster.freePorts(1)[0], topics.folder.url.path)
+        let (port, folder) = (try reservePort(), topics.folder.url.path)
         (fixture, self.port) = (try DeliveryFixture(topics, kinds), port)
         fixture.baseYAML = topics.yaml {
             $0.clock = "event, max_future: 1d"

@@ -77,7 +77,7 @@ extension TransportTests {
 
         @Test(.needsKafka) func anErasedIDIsRemovedFromEveryStore() throws {
             let (cluster, data) = try startBrokerWithFastCleanup()
-            let (ports, folder) = (try TestCluster.freePorts(2), try TemporaryFolder())
+            let (ports, folder) = (try [reservePort(), reservePort()], try TemporaryFolder())
             let url = try folder.write("http://127.0.0.1:\(ports[0])/hook", to: "url")
             let secret = try folder.write(MockReceivers.secret, to: "secret")
             for path in [url, secret] { chmod(path, 0o600) }

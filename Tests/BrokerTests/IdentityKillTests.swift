@@ -158,7 +158,7 @@ extension TransportTests {
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
             fixture.hasProfiles = true
             let (records, settings) = try workload(9, folder)
-            let addresses = try TestCluster.freePorts(2).map { "127.0.0.1:\($0)" }
+            let addresses = try [reservePort(), reservePort()].map { "127.0.0.1:\($0)" }
             let services = """
                 http: { listen: "\(addresses[0])" }
                 cockpit: { listen: "\(addresses[1])", socket: "\(folder.url("socket").path)", folder: "\(folder.url("cockpit").path)" }

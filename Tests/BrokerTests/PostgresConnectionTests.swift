@@ -151,7 +151,7 @@ extension TransportTests {
         }
 
         @Test func anErrorNamesEveryHostAndIsNotGarbled() throws {
-            let (url, closed) = (try database.startPooler(mode: "session"), try TestCluster.freePorts(1)[0])
+            let (url, closed) = (try database.startPooler(mode: "session"), try reservePort())
             fixture.url = url.replacing("@", with: ":hush-hush@127.0.0.1:\(closed),") + "?sslmode=require"
             let output = try fixture.rfmd("deliver", "test", "bi")
             #expect(output.contains(#"at "127.0.0.1", port \#(closed) failed: Connection refused"#), "\(output)")

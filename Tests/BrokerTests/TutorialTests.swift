@@ -155,7 +155,7 @@ extension BrokerTests {
         @Test func tutorialLeadsFromAnExportToAWarning() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
-            let address = "127.0.0.1:\(try TestCluster.freePorts(1)[0])"
+            let address = "127.0.0.1:\(try reservePort())"
             let reader = try TutorialReader(
                 try Repository.text("docs/tutorial.md").replacing("localhost:9092", with: cluster.bootstrap)
                     .replacing("127.0.0.1:9470", with: address))

@@ -40,7 +40,7 @@ import Testing
 
     private func writeConfiguration() throws {
         let setup = ShopSetup(
-            currency: "EUR", zone: "UTC", stem: folder.url("rfmd").path, firstPort: try StatusCommandTests.freePort())
+            currency: "EUR", zone: "UTC", stem: folder.url("rfmd").path, firstPort: try reservePort())
         // Only the daemon's port must be known.
         var text = setup.text
         for offset in 1...4 { text.replace(":\(setup.firstPort + offset)\"", with: ":0\"") }

@@ -23,18 +23,12 @@ import Worker
             """, to: "rfmd.yaml")
     }
 
-    /// Returns a port that is currently free.
-    static func freePort() throws -> Int {
-        let script = "import socket; s = socket.socket(); s.bind(('127.0.0.1', 0)); print(s.getsockname()[1])"
-        return try #require(Int(try Command.run("python3", ["-c", script]).outputText.dropLast()))
-    }
-
     @Test(arguments: ["status", "top"]) func unreachableDaemonIsReportedWithAdvice(command: String) throws {
         let withoutHTTP = try Command.run(Repository.binary(), [command, "--config", configuration("")])
         #expect(
             withoutHTTP.status == 1
                 && withoutHTTP.errorText.contains("Add http: { listen: \"127.0.0.1:9469\" } to it, and restart"))
-        let stoppedConfig = try configuration("http: { listen: \"127.0.0.1:\(try Self.freePort())\" }")
+        let stoppedConfig = try configuration("http: { listen: \"127.0.0.1:\(try reservePort())\" }")
         let refused = try Command.run(Repository.binary(), [command, "--config", stoppedConfig])
         #expect(refused.status == 1)
         if command == "status" {
@@ -44,7 +38,7 @@ import Worker
     }
 
     @Test func aRunningDaemonIsShown() throws {
-        let config = try configuration("http: { listen: \"127.0.0.1:\(try Self.freePort())\" }")
+        let config = try configuration("http: { listen: \"127.0.0.1:\(try reservePort())\" }")
         // No broker responds, so the daemon waits and reports that it is not ready.
         let plain = try String(contentsOfFile: config, encoding: .utf8)
             .replacing(", properties: { sasl.password: { file: /nowhere } }", with: "")

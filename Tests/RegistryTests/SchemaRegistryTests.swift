@@ -141,19 +141,7 @@ extension SchemaRegistry {
 
     /// Connects to a port that this test has bound but does not listen on.
     @Test func refusedConnectionIsReportedAsUnreachable() throws {
-        let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(descriptor) }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_addr.s_addr = in_addr_t(0x7F00_0001).bigEndian
-        var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-        let isBound = withUnsafeMutablePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(descriptor, $0, length) == 0 && getsockname(descriptor, $0, &length) == 0
-            }
-        }
-        try #require(isBound)
-        let response = registry(RegistryOptions(url: "http://127.0.0.1:\(address.sin_port.bigEndian)")).schema(7)
+        let response = registry(RegistryOptions(url: "http://127.0.0.1:\(try reservePort())")).schema(7)
         guard case .unreachable(let message) = response else { return #expect(Bool(false), "\(response)") }
         #expect(message.contains("Failed to connect"), "\(message)")
     }

@@ -38,7 +38,7 @@ final class DeliveryFixture {
     init(_ topics: DaemonFixture, _ kinds: [String: String]) throws {
         (self.topics, baseYAML) = (topics, topics.yaml())
         (receivers, queues, folder) = (try MockReceivers(kinds), try TemporaryFolder(), try TemporaryFolder())
-        port = try TestCluster.freePorts(1)[0]
+        port = try reservePort()
     }
 
     var tierTopic: String { "\(topics.name).tier" }

@@ -28,7 +28,7 @@ final class TableFixture {
 
     init(on transport: Transport = .current) throws {
         topics = try DaemonFixture("table", on: transport)
-        (database, port) = (try TestPostgres(), try TestCluster.freePorts(1)[0])
+        (database, port) = (try TestPostgres(), try reservePort())
     }
 
     func start() throws -> DaemonProcess {

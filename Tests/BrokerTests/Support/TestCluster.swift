@@ -62,9 +62,8 @@ final class TestCluster: @unchecked Sendable {
         self.network = network
         self.settings = settings
         folder = try TemporaryFolder()
-        let free = try TestCluster.freePorts(2 * count + 1)
-        (saslPort, self.password) = (free[2 * count], password)
-        ports = (0..<count).map { (free[2 * $0], free[2 * $0 + 1]) }
+        (saslPort, self.password) = (try reservePort(), password)
+        ports = try (0..<count).map { _ in (try reservePort(), try reservePort()) }
         brokers = Array(repeating: nil, count: count)
         replicas = min(count, 3)
         let id = TestCluster.randomClusterID()
@@ -221,26 +220,6 @@ final class TestCluster: @unchecked Sendable {
 
     func reader() throws -> PartitionReader {
         try PartitionReader(options, name: "tests-\(UUID().uuidString.prefix(8))")
-    }
-
-    static func freePorts(_ count: Int) throws -> [Int] {
-        var sockets: [Int32] = []
-        defer { for socket in sockets { close(socket) } }
-        return try (0..<count).map { _ in
-            let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-            sockets.append(descriptor)
-            var address = sockaddr_in()
-            address.sin_family = sa_family_t(AF_INET)
-            address.sin_addr.s_addr = inet_addr("127.0.0.1")
-            var length = socklen_t(MemoryLayout<sockaddr_in>.size)
-            let failed = withUnsafeMutablePointer(to: &address) {
-                $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                    bind(descriptor, $0, length) != 0 || getsockname(descriptor, $0, &length) != 0
-                }
-            }
-            if failed { throw UnmetExpectation("cannot find a free loopback port") }
-            return Int(UInt16(bigEndian: address.sin_port))
-        }
     }
 
     /// Returns a cluster id: 16 random bytes in URL-safe Base64, as Kafka writes them.

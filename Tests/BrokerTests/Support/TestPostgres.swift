@@ -29,7 +29,7 @@ final class TestPostgres {
 
     /// Starts PgBouncer in front of the server, and returns its URL.
     func startPooler(mode: String) throws -> String {
-        let (port, log) = (try TestCluster.freePorts(1)[0], folder.url("pooler-log"))
+        let (port, log) = (try reservePort(), folder.url("pooler-log"))
         poolers.append(
             try BackgroundProcess(
                 Repository.root.appending(path: "Tests/pgbouncer.sh").path(), [folder.url.path, "\(port)", mode],
