@@ -98,7 +98,11 @@ extension TransportTests {
             try first.awaitLog("code=intake_started")
             let second = try fixture.startDaemon(configure("b")).awaitReady()
             let sender = ClickSender(try fixture.producer(), to: fixture.inputs[0], count: 20_000, perSecond: 2_000)
-            usleep(3_000_000)
+            let committed = try fixture.committedOffsets(of: "\(fixture.group)-intake")
+            let source = (0..<fixture.partitions).map { TopicPartition(topic: fixture.inputs[0], partition: $0) }
+            try wait(for: "the intake to commit 6,000 clicks", context: first.log + second.log) {
+                try (committed(source) ?? [:]).values.reduce(0, +) >= 6_000
+            }
             let intakeOwner = second.log.contains("code=intake_started") ? second : first
             let other = intakeOwner === second ? first : second
             try intakeOwner.kill9()

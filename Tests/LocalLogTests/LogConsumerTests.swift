@@ -1,4 +1,5 @@
 // Tests what the log's consumers do that the contract leaves open, because Kafka does it in another way.
+import TestSupport
 import Testing
 import Worker
 
@@ -14,8 +15,12 @@ import Worker
         let sources = try (0..<2).map { try log.consumer(joining: Subscription(["a", "b"], member: ($0, 2))) }
         #expect(sources.map(assignment) == [nil, nil])
         try log.create("b", partitions: 3)
-        TrustedClock().sleep(50)
-        #expect(sources.map(assignment) == [["a[0]", "a[2]", "b[0]", "b[2]"], ["a[1]", "b[1]"]])
+        var assigned: [[String]?] = [nil, nil]
+        try wait(for: "both assignments") {
+            assigned = zip(assigned, sources).map { $0 ?? assignment(of: $1) }
+            return !assigned.contains(nil)
+        }
+        #expect(assigned == [["a[0]", "a[2]", "b[0]", "b[2]"], ["a[1]", "b[1]"]])
         #expect(sources.map(assignment) == [nil, nil])
     }
 

@@ -39,6 +39,8 @@ import Worker
         let bytesRead = Atomic<Int>(0)
         let created = Atomic<Int>(0)
         let ended = Atomic<Int>(0)
+        /// Set once an ended executor has run all of its jobs.
+        let isDrained = Atomic(false)
         private let wrapped = ThreadExecutorFactory()
 
         private final class CountingExecutor: BackgroundExecutor {
@@ -53,6 +55,7 @@ import Worker
             func run(_ work: @escaping @Sendable () -> Void) { wrapped.run(work) }
 
             func end() {
+                wrapped.run { [counters] in counters.isDrained.store(true, ordering: .releasing) }
                 wrapped.end()
                 counters.ended.add(1, ordering: .relaxed)
             }
@@ -80,12 +83,12 @@ import Worker
         }
     }
 
-    private func expectAllEnded(_ counters: CountingExecutorFactory) {
+    private func expectAllEnded(_ counters: CountingExecutorFactory) throws {
         #expect(folder.openDescriptors == 0, "the file is closed when the load returns")
         #expect(counters.created.load(ordering: .relaxed) == 1 && counters.ended.load(ordering: .relaxed) == 1)
         // No reads happen after the load has returned.
         let before = counters.bytesRead.load(ordering: .relaxed)
-        usleep(20_000)
+        try wait(for: "the executor's last job") { counters.isDrained.load(ordering: .acquiring) }
         #expect(counters.bytesRead.load(ordering: .relaxed) == before)
     }
 
@@ -115,7 +118,7 @@ import Worker
             bytesConsumed += chunk.count
         }
         #expect(sizes == chunks.map(\.count))
-        expectAllEnded(counters)
+        try expectAllEnded(counters)
     }
 
     /// The chunks before the corrupt one are delivered in order. No later chunk is delivered.
@@ -137,7 +140,7 @@ import Worker
         }
         #expect(reason.hasPrefix("a chunk does not match its checksum"))
         #expect(seen == Array(chunks[..<damaged]))
-        expectAllEnded(counters)
+        try expectAllEnded(counters)
     }
 
     @Test(arguments: [1, 2, 20]) func cancelledLoadEndsItsExecutor(after count: Int) throws {
@@ -152,7 +155,7 @@ import Worker
             }
         }
         #expect(seen == count)
-        expectAllEnded(counters)
+        try expectAllEnded(counters)
     }
 
     /// A read fails while earlier chunks are still queued.
@@ -177,7 +180,7 @@ import Worker
             return
         }
         #expect(seen == 10, "the chunks before the failed read are delivered")
-        expectAllEnded(counters)
+        try expectAllEnded(counters)
     }
 
     /// A dead process's executors never run anything. The load must fail instead of waiting forever.
