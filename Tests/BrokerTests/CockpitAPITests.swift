@@ -93,14 +93,15 @@ extension TransportTests {
             let daemon = try shop.startDaemon().awaitReady()
             try wait(for: "all nine customers", context: "\(daemon.log)") { try shop.queriedState().count == 9 }
             try daemon.stop()
-            usleep(6_000_000)
-            #expect(try shop.queriedState().count == 9)
-            try wait(for: "a count with a staleness warning", seconds: 60) {
-                let count = try Command.run(
-                    try Repository.binary(), ["query", "--count", "--config", daemon.configuration])
-                return count.outputText == "9\n"
-                    && count.errorText.contains("there has been no update from the daemon since")
-            }
+            let minuteLater = PlannedFault(action: .shiftClock, point: "clock", milliseconds: 60_000)
+            let query =
+                try minuteLater.environment.map { "\($0)=\($1)" }
+                + [Repository.binary(), "query", "--config", daemon.configuration]
+            let rows = try Command.run("env", query + ["--json", "--sort", "customer_id"])
+            #expect(rows.outputText.split(separator: "\n").count == 9, "\(rows.errorText)")
+            let count = try Command.run("env", query + ["--count"])
+            #expect(count.outputText == "9\n")
+            #expect(count.errorText.contains("there has been no update from the daemon since"), "\(count.errorText)")
         }
 
         @Test func initialLoadListsMutedWarnings() throws {

@@ -126,7 +126,7 @@ extension TransportTests {
             try awaitResultTime(after: Date())
             try second.kill9()
             let end = Date() + 4
-            usleep(6_000_000)
+            try shop.awaitLagMeasurement(by: cockpit, after: end + 2)
             #expect(try #require(try shop.asOfTime(of: "c1")) < end, "\(cockpit.log)")
             try cockpit.stop()
         }

@@ -105,7 +105,23 @@ final class ShopWithCockpit: ProcessShop {
     func asOfTime(of customer: String) throws -> Date? {
         let result = try command("explain", customer, "--json").outputText
         guard let text = result.firstMatch(of: /"as_of":"([^"]+)"/)?.1 else { return nil }
-        return try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
+        return try date(text)
+    }
+
+    /// Waits until the cockpit has measured each shard's lag later than `time`. The moment of a measurement is the shard's
+    /// `as_of` time plus its lag.
+    func awaitLagMeasurement(by cockpit: DaemonProcess, after time: Date) throws {
+        let request = ["-sS", "--unix-socket", files.url("socket").path, "http://localhost/v1/status"]
+        var status = ""
+        try wait(for: "a lag that was measured after \(time)", context: "\(status)\n\(cockpit.log)") {
+            status = try Command.run("curl", request).outputText
+            let shards = status.matches(of: /"as_of":"([^"]+)","behind_seconds":([\d.]+)/)
+            return try !shards.isEmpty && shards.allSatisfy { try date($0.1) + (Double($0.2) ?? 0) > time }
+        }
+    }
+
+    private func date(_ text: Substring) throws -> Date {
+        try Date(String(text), strategy: .iso8601.year().month().day().time(includingFractionalSeconds: true))
     }
 
     /// Waits until the cockpit's state equals `state`, which defaults to the result of a fresh replay. Also checks that
