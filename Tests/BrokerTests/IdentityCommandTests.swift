@@ -119,10 +119,9 @@ extension TransportTests {
             }
             let erase = try shop.command("erase", marker, "--yes")
             #expect(erase.status == 0 && erase.outputText.contains("erased: \(marker)"), "\(erase.errorText)")
-            // Wait for the erasure deadline of one minute. Nothing more is sent, so the cleanup must work on an idle
-            // shard.
-            sleep(60)
-            try wait(for: "the marker to be gone", seconds: 20, context: output) {
+            // The erasure is due in one minute, and a search may need 20 s more. Nothing more is sent, so the cleanup
+            // must work on an idle shard.
+            try wait(for: "the marker to be gone", seconds: 60 + 20, context: output) {
                 let run = try shop.command("erase", "--verify", marker, "--log-dir", data)
                 output = run.outputText
                 return run.status == 0
