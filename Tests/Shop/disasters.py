@@ -156,7 +156,8 @@ def lose_data_folder(site: ServedInstallation, shop: Shop, audit: Audit, size: i
     audit()
 
 
-def survive(site: Installation, shop: Shop, audit: Audit, size: int, called: Called) -> None:
+def back_up_and_trade_on(site: Installation, shop: Shop, audit: Audit, called: Called) -> Subscriber:
+    """Every restore of this backup must keep the refusals, merges and erasures that follow it."""
     subscriber = Subscriber(site, shop.ledger)
     audit.checks += [subscriber.told_once, subscriber.erasures]
     trade.first_payments(shop)
@@ -168,13 +169,21 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int, called: Cal
     site.run(f"rfmd erase {person.id} --yes --config shop.yaml")
     scenes.play(scenes.one_mail, site, shop)
     audit()
+    return subscriber
 
+
+def lose_disks(site: Installation, shop: Shop, size: int) -> None:
     site.report.begin("Lose the disks")
     outage(site, shop, size)
     for section in "snapshots", "cockpit", "deliver":
         shutil.rmtree(site.path(section, "folder"))
     site.queues_restored_at = len(site.received("erp"))
     restore(site, "--keep-access")
+
+
+def survive(site: Installation, shop: Shop, audit: Audit, size: int, called: Called) -> None:
+    subscriber = back_up_and_trade_on(site, shop, audit, called)
+    lose_disks(site, shop, size)
     # These change their stage after each of two restores, so the third must find the later event.
     regulars = [shop.register(shop.guest()) for _ in range(20)]
     for person in regulars:

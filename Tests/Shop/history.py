@@ -31,8 +31,8 @@ def generated(chance: random.Random) -> History:
     return [(age, chance.randint(5_00, 400_00)) for age in sorted(ages, reverse=True)]
 
 
-def load(customers: int, chance: random.Random) -> list[History]:
+def load(customers: int, chance: random.Random, prefers_real: bool = True) -> list[History]:
     path = pathlib.Path(os.environ.get("RFMD_TEST_DATA", ""), "online_retail/online_retail.csv.xz")
-    if path.exists():
+    if prefers_real and path.exists():
         return chance.sample(online_retail(path), customers)
     return [generated(chance) for _ in range(customers)]

@@ -137,9 +137,9 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
 
 
 def tell(site: Installation, options: argparse.Namespace) -> None:
-    size = 4_300 if options.long else 400
+    size = 4_300 if options.long else 120 if options.brief else 400
     shop = Shop(Webhooks(site.ports["webhooks"], site.page.webhooks, site.folder), random.Random(options.seed))
-    for orders in history.load(size, shop.chance):
+    for orders in history.load(size, shop.chance, prefers_real=not options.brief):
         shop.add_history(orders)
     audit = Audit(site, shop.ledger, options.patience)
     if not options.long:
@@ -163,15 +163,22 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     else:
         kill_each(site, shop)
     audit()
-    change_and_repair(site, shop, audit, size)
-    disasters.survive(site, shop, audit, size, second)
-    site.report.add("page", [f"the story leaves out '{step}'" for step in site.page.unread])
+    if options.brief:
+        disasters.back_up_and_trade_on(site, shop, audit, second)
+        disasters.lose_disks(site, shop, size)
+        audit()
+    else:
+        change_and_repair(site, shop, audit, size)
+        disasters.survive(site, shop, audit, size, second)
+        site.report.add("page", [f"the story leaves out '{step}'" for step in site.page.unread])
     site.report.begin(f"The end: {len(shop.ledger.buyers())} buyers, {len(site.received('erp'))} webhook requests")
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
+    form = parser.add_mutually_exclusive_group()
+    form.add_argument("--brief", action="store_true", help="few customers and one restore, without repairs or moves")
+    form.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
     parser.add_argument("--serve", action="store_true", help="use `rfmd serve`, and KAFKA_HOME only for a move there")
     parser.add_argument("--woocommerce", action="store_true", help="run the second form, which has three sources")
     parser.add_argument("--seed", type=int, default=1)
