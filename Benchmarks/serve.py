@@ -14,13 +14,19 @@ import pathlib
 import random
 import re
 import resource
-import socket
-import subprocess
+import shlex
+import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Tests/Harness"))
+
+from host import Host
+from kafka_broker import KAFKA_HOME, KAFKA_TOOLS
+from processes import Service, request
 
 TOPIC, SECRET = "shop.events", "benchmark-secret-0123456789"
 ORDERS_PER_CUSTOMER = 5
@@ -30,7 +36,6 @@ BURST_WEBHOOKS, BURST_CONNECTIONS = 10_000, 8
 IDLE_SECONDS = 60
 # `rfmd serve` catches up on its nightly jobs 30 s after a start.
 NIGHTLY_JOBS_SECONDS = 35
-BROKER_PROPERTIES = pathlib.Path(__file__).parent.parent / "Tests/broker.properties"
 
 
 def order(customer: str, number: int, seconds: float, amount: int) -> bytes:
@@ -51,22 +56,8 @@ def write_history(path: pathlib.Path, customers: int) -> None:
             file.write(order(f"customer-{customer}", number, seconds, choices.randint(5, 200)) + b"\n")
 
 
-def wait_for(what: str, condition: Callable[[], object]) -> None:
-    end = time.monotonic() + 1_800
-    while not condition():
-        if time.monotonic() > end:
-            raise SystemExit(f"gave up waiting for {what}")
-        time.sleep(0.2)
-
-
-def free_port() -> int:
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
-def cpu_seconds_of(processes: list[subprocess.Popen[bytes]]) -> float:
-    stats = [pathlib.Path(f"/proc/{process.pid}/stat").read_text().split() for process in processes]
+def cpu_seconds_of(services: Iterable[Service]) -> float:
+    stats = [pathlib.Path(f"/proc/{each.process.pid}/stat").read_text().split() for each in services]
     return sum(int(stat[13]) + int(stat[14]) for stat in stats) / os.sysconf("SC_CLK_TCK")
 
 
@@ -82,121 +73,87 @@ class Subscriber(http.server.BaseHTTPRequestHandler):
         self.wfile.write(b"HTTP/1.1 204 No Content\r\n\r\n")
 
 
-class Installation:
+class Installation(Host):
     """The processes of one side of the comparison."""
 
-    def __init__(self, binary: str, folder: pathlib.Path, subscriber_port: int, kafka_home: str | None) -> None:
-        self.binary, self.folder, self.kafka_home = binary, folder, kafka_home
-        names = "broker", "controller", "daemon", "cockpit", "sender", "webhooks", "receiver"
-        self.ports = {name: free_port() for name in names}
-        self.services: list[subprocess.Popen[bytes]] = []
-        self.broker: list[subprocess.Popen[bytes]] = []
-        self.records = 0
-        settings = {
-            "inputs": [{"topic": TOPIC}], "partitions": 1, "preset": "adaptive", "identity": {},
+    timeout = 1_800
+
+    def __init__(self, binary: str, folder: pathlib.Path, subscriber_port: int, uses_kafka: bool) -> None:
+        super().__init__(folder, binary, os.environ)
+        self.uses_kafka, self.records = uses_kafka, 0
+        self.commands = ["run", "cockpit", "deliver", "receive"] if uses_kafka else ["serve"]
+        key, storage = ("kafka", {"bootstrap": self.address("broker")}) if uses_kafka else ("data", "data")
+        self.write(self.with_addresses({
+            key: storage, "inputs": [{"topic": TOPIC}], "partitions": 1, "preset": "adaptive", "identity": {},
             "visitors": {"keep": "30d"}, "erasure": {"within": "30d"}, "outputs": {"profiles": True},
-            "http": {"listen": self.address("daemon")}, "snapshots": {"folder": "snapshots"},
-            "cockpit": {"listen": self.address("cockpit"), "folder": "cockpit", "socket": "socket", "editing": True},
-            "deliver": {"listen": self.address("sender"), "folder": "deliver"},
-            "receive": {
-                "listen": self.address("webhooks"), "monitor": self.address("receiver"),
-                "routes": [{"path": "/", "topic": TOPIC, "kind": "bearer", "secrets": [SECRET]}]},
+            "snapshots": {"folder": "snapshots"}, "deliver": {"folder": "deliver"},
+            "cockpit": {"folder": "cockpit", "socket": "socket", "editing": True},
+            "receive": {"routes": [{"path": "/", "topic": TOPIC, "kind": "bearer", "secrets": [SECRET]}]},
             "destinations": [{
                 "name": "erp", "kind": "webhook", "url": f"http://127.0.0.1:{subscriber_port}/",
                 "events": ["lifecycle"], "secrets": ["whsec_YmVuY2htYXJrLXNpZ25pbmcta2V5LTAxMjM0NTY3ODk="]}],
-        }
-        if kafka_home:
-            settings["kafka"] = {"bootstrap": self.address("broker")}
-        else:
-            settings["data"] = "data"
-        (folder / "rfmd.yaml").write_text(json.dumps(settings))
+        }))
 
-    def address(self, name: str) -> str:
-        return f"127.0.0.1:{self.ports[name]}"
+    def run(self, command: str) -> None:
+        status, output = self.execute(command)
+        if status:
+            raise SystemExit(output)
 
-    def launch(self, command: list[str], **variables: str) -> subprocess.Popen[bytes]:
-        with open(self.folder / "log", "ab") as log:
-            return subprocess.Popen(
-                command, cwd=self.folder, env=os.environ | variables, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def run(self, command: list[str]) -> None:
-        if self.launch(command).wait():
-            raise SystemExit((self.folder / "log").read_text())
-
-    def start_broker(self) -> None:
-        broker, controller = self.address("broker"), self.address("controller")
-        (self.folder / "broker.properties").write_text(BROKER_PROPERTIES.read_text() + "\n".join([
-            "node.id=1", f"listeners=PLAINTEXT://{broker},CONTROLLER://{controller}", "log.dirs=broker",
-            f"advertised.listeners=PLAINTEXT://{broker}", f"controller.quorum.voters=1@{controller}",
-            "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
-            "transaction.state.log.min.isr=1"]))
-        tools = f"{self.kafka_home}/bin/kafka"
-        self.run([f"{tools}-storage.sh", "format", "-t", "YmVuY2htYXJrLXNob3AtMQ", "-c", "broker.properties"])
-        self.broker = [self.launch(
-            [f"{tools}-server-start.sh", "broker.properties"], LOG_DIR="broker-logs", KAFKA_HEAP_OPTS="-Xmx300m")]
-        self.run([
-            f"{tools}-topics.sh", "--bootstrap-server", broker, "--create", "--topic", TOPIC, "--partitions", "1"])
+    def start_kafka(self) -> None:
+        self.environment["KAFKA_HEAP_OPTS"] = "-Xmx300m"
+        self.start_broker()
+        self.run(f"{shlex.quote(str(KAFKA_TOOLS))}/kafka-topics.sh --bootstrap-server {self.address('broker')} "
+                 f"--create --topic {TOPIC} --partitions 1")
 
     def start_services(self) -> None:
-        commands = ["run", "cockpit", "deliver", "receive"] if self.kafka_home else ["serve"]
-        self.services = [self.launch([self.binary, command, "--config", "rfmd.yaml"]) for command in commands]
+        for command in self.commands:
+            self.spawn(command, f"rfmd {command} --config rfmd.yaml")
         self.records = 0
         for name in "daemon", "sender", "receiver":
             self.await_readiness(name)
         self.await_records()
 
-    def stop(self, processes: list[subprocess.Popen[bytes]]) -> None:
-        for process in processes:
-            process.terminate()
-        for process in processes:
-            process.wait()
-
-    def get(self, name: str, path: str) -> tuple[int, str]:
-        if any(process.poll() is not None for process in self.services):
-            raise SystemExit((self.folder / "log").read_text())
-        with contextlib.closing(http.client.HTTPConnection(self.address(name))) as connection:
-            try:
-                connection.request("GET", path)
-                response = connection.getresponse()
-                return response.status, response.read().decode()
-            except OSError:
-                return 0, ""
-
-    def await_readiness(self, name: str, query: str = "") -> None:
-        wait_for(f"the {name}", lambda: self.get(name, f"/readyz{query}")[0] == 200)
+    def stop_services(self) -> None:
+        for command in self.commands:
+            self.services[command].process.terminate()
+        for command in self.commands:
+            self.services.pop(command).process.wait()
 
     def await_records(self) -> None:
         """Waits until the daemon has applied every record that was sent, and the cockpit has followed."""
 
         def applied() -> float:
-            metrics = self.get("daemon", "/metrics")[1]
+            metrics = request(self.ports["daemon"], "/metrics")[1]
             return sum(map(float, re.findall(r'^rfmd_records_total{result="accepted"} (\S+)', metrics, re.MULTILINE)))
 
-        wait_for("the records", lambda: applied() >= self.records)
+        self.wait_for("the records", lambda: applied() >= self.records)
         self.await_readiness("cockpit", "?behind=1")
 
     def await_rest(self) -> None:
         """After a first fit, the sender delivers each customer's new rung, and the cockpit reconstructs the past."""
 
-        def is_at_rest() -> bool:
-            before = cpu_seconds_of(self.services), len(Subscriber.arrivals)
-            time.sleep(5)
-            return cpu_seconds_of(self.services) - before[0] < 1 and len(Subscriber.arrivals) == before[1]
+        services = [self.services[command] for command in self.commands]
 
-        wait_for("the services to come to rest", is_at_rest)
+        def is_at_rest() -> bool:
+            before = cpu_seconds_of(services), len(Subscriber.arrivals)
+            time.sleep(5)
+            return cpu_seconds_of(services) - before[0] < 1 and len(Subscriber.arrivals) == before[1]
+
+        self.wait_for("the services to come to rest", is_at_rest)
 
     def cpu_seconds(self) -> float:
         """Includes the commands that have ended."""
         commands = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return cpu_seconds_of(self.services + self.broker) + commands.ru_utime + commands.ru_stime
+        return cpu_seconds_of(self.services.values()) + commands.ru_utime + commands.ru_stime
 
     def memory_mib(self, field: str) -> float:
         """Pages that the processes share count once."""
-        texts = [pathlib.Path(f"/proc/{each.pid}/smaps_rollup").read_text() for each in self.services + self.broker]
+        pids = [each.process.pid for each in self.services.values()]
+        texts = [pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text() for pid in pids]
         return sum(int(re.findall(rf"^{field}: +(\d+)", text, re.MULTILINE)[0]) for text in texts) / 1_024
 
     def disk_mib(self) -> float:
-        files = (self.folder / ("broker" if self.kafka_home else "data")).rglob("*")
+        files = (self.folder / ("broker-data" if self.uses_kafka else "data")).rglob("*")
         return sum(file.stat().st_blocks for file in files) / 2_048
 
     def send_webhooks(self, prefix: str, count: int, per_second: float = float("inf")) -> dict[str, float]:
@@ -216,7 +173,7 @@ class Installation:
 
     def await_events(self, customers: list[str]) -> None:
         self.records += len(customers)
-        wait_for("the events", lambda: all(customer in Subscriber.arrivals for customer in customers))
+        self.wait_for("the events", lambda: all(customer in Subscriber.arrivals for customer in customers))
         self.await_records()
 
 
@@ -233,14 +190,13 @@ def measure(shop: Installation, history: pathlib.Path, customers: int) -> dict[s
     # A fit in the middle of the load would give one side a churn model, and every customer a new profile.
     time.sleep(NIGHTLY_JOBS_SECONDS)
     shop.records = customers * ORDERS_PER_CUSTOMER
-    with cpu_per_event("loading the history", shop.records), open(history, "rb") as lines:
-        append = [shop.binary, "topic", "append", TOPIC, "--backfill", "--config", "rfmd.yaml"]
-        subprocess.run(append, cwd=shop.folder, stdin=lines, capture_output=True, check=True)
+    with cpu_per_event("loading the history", shop.records):
+        shop.run(f"rfmd topic append {TOPIC} --backfill --config rfmd.yaml < {history}")
         shop.await_records()
     figures["disk for the topics, MiB"] = shop.disk_mib()
     # Otherwise only `rfmd serve` would get a churn model, from its nightly job.
-    shop.run([shop.binary, "fit", "--apply", "--config", "rfmd.yaml"])
-    shop.stop(shop.services)
+    shop.run("rfmd fit --apply --config rfmd.yaml")
+    shop.stop_services()
     began = time.monotonic()
     shop.start_services()
     figures["start until all is ready, s"] = time.monotonic() - began
@@ -278,17 +234,13 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir="/var/tmp") as scratch:
         history = pathlib.Path(scratch, "history.ndjson")
         write_history(history, options.customers)
-        for kafka_home in dict.fromkeys([None, os.environ.get("KAFKA_HOME")]):
+        for uses_kafka in [False, True] if KAFKA_HOME else [False]:
             folder = pathlib.Path(tempfile.mkdtemp(dir=scratch))
-            shop = Installation(os.path.abspath(options.binary), folder, subscriber.server_port, kafka_home)
             Subscriber.arrivals.clear()
-            try:
-                if kafka_home:
-                    shop.start_broker()
+            with contextlib.closing(Installation(options.binary, folder, subscriber.server_port, uses_kafka)) as shop:
+                if uses_kafka:
+                    shop.start_kafka()
                 sides.append(measure(shop, history, options.customers))
-            finally:
-                shop.stop(shop.services)
-                shop.stop(shop.broker)
     print(f"{'':48}{'serve':>10}{'Kafka':>10}{'ratio':>10}")
     for name, value in sides[0].items():
         kafka = "".join(f"{side[name]:10.1f}{value / side[name]:10.2f}" for side in sides[1:])

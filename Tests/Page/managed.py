@@ -12,15 +12,13 @@ import pathlib
 import re
 import shutil
 import sys
-import tempfile
 import time
-from collections.abc import Callable
 
 from managed_rules import open_shop, save_group, undo_threshold
 from manager import Manager
 from playwright.sync_api import expect, sync_playwright
 from processes import TIMEOUT, request
-from served_shop import Shop
+from served_shop import Shop, temporary_shop
 from visit import Place
 
 TIERS = [{"name": "high_value", "when": "spend_total > 1000"}, {"name": "potential"}]
@@ -167,25 +165,14 @@ def run_campaigns(shop: Shop, place: Place) -> None:
     shop.stop()
 
 
-def in_new_shop(work: Callable[[Shop, Place], None], place: Place) -> None:
-    with tempfile.TemporaryDirectory(prefix="rfmd-managed-") as folder:
-        shop = Shop(pathlib.Path(folder).resolve())
-        try:
-            work(shop, place)
-        except Exception:
-            print("The end of rfmd's log:", *shop.log.splitlines()[-25:], sep="\n", file=sys.stderr)
-            raise
-        finally:
-            shop.kill()
-
-
 def main() -> None:
     expect.set_options(timeout=TIMEOUT * 1000)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=shutil.which("chromium-headless-shell"), args=["--no-sandbox", "--disable-dev-shm-usage"])
         for work in change_rules, run_campaigns:
-            in_new_shop(work, Place(browser, "", pictures=pathlib.Path(sys.argv[1]) if sys.argv[1:] else None))
+            with temporary_shop() as shop:
+                work(shop, Place(browser, "", pictures=pathlib.Path(sys.argv[1]) if sys.argv[1:] else None))
 
 
 if __name__ == "__main__":

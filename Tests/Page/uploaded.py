@@ -17,7 +17,6 @@ import re
 import shutil
 import subprocess
 import sys
-import tempfile
 import urllib.parse
 
 from playwright.sync_api import sync_playwright
@@ -25,7 +24,7 @@ from processes import TIMEOUT, Service
 from retail_words import check_words
 from see_risks import expect_text
 from see_uploads import look
-from served_shop import RFMD, WELCOME, Shop
+from served_shop import RFMD, WELCOME, Shop, temporary_shop
 from uploader import Uploader
 from visit import Place, Visit, expect
 
@@ -146,18 +145,11 @@ def check(shop: Shop, place: Place, export: str) -> None:
 
 def main() -> None:
     export = pathlib.Path(os.environ["RFMD_TEST_DATA"], "online_retail/online_retail.csv.xz")
-    with tempfile.TemporaryDirectory(prefix="rfmd-uploaded-") as folder, sync_playwright() as playwright:
-        shop = Shop(pathlib.Path(folder).resolve())
+    with temporary_shop() as shop, sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=shutil.which("chromium-headless-shell"), args=["--no-sandbox", "--disable-dev-shm-usage"])
         place = Place(browser, "", pictures=pathlib.Path(sys.argv[1]) if sys.argv[1:] else None)
-        try:
-            check(shop, place, lzma.decompress(export.read_bytes()).decode())
-        except Exception:
-            print("The end of rfmd's log:", *shop.log.splitlines()[-25:], sep="\n", file=sys.stderr)
-            raise
-        finally:
-            shop.kill()
+        check(shop, place, lzma.decompress(export.read_bytes()).decode())
 
 
 if __name__ == "__main__":

@@ -38,7 +38,7 @@ def send_through_woocommerce(shop: Shop, order: Order) -> None:
     }).encode()
     secret = (shop.folder / "rfmd-woocommerce.secret").read_bytes().strip()
     headers = {"X-WC-Webhook-Signature": base64.b64encode(hmac.digest(secret, body, "sha256")).decode()}
-    expect(request(shop.ports["receiver"], "/woocommerce", body, headers)[0], 200)
+    expect(request(shop.ports["webhooks"], "/woocommerce", body, headers)[0], 200)
     shop.ledger.acknowledged.add(order)
 
 
@@ -127,7 +127,7 @@ def test_a_terminal_is_asked_for_the_secret_after_the_instructions(shop: Shop) -
         preexec_fn=lambda: os.login_tty(theirs))
     try:
         terminal = Terminal(ours)
-        terminal.await_text(f"http://127.0.0.1:{shop.ports['receiver']}/stripe")
+        terminal.await_text(f"http://127.0.0.1:{shop.ports['webhooks']}/stripe")
         terminal.answer("Enter the endpoint's signing secret", "whsec_typed")
         expect(process.wait(TIMEOUT), 0)
     finally:
@@ -135,7 +135,7 @@ def test_a_terminal_is_asked_for_the_secret_after_the_instructions(shop: Shop) -
     assert "whsec_typed" not in terminal.text + shop.log + shop.config.read_text()
     now, body = int(time.time()), b'{"type": "ping"}'
     signature = hmac.digest(b"whsec_typed", b"%d.%s" % (now, body), "sha256").hex()
-    expect(request(shop.ports["receiver"], "/stripe", body, {"Stripe-Signature": f"t={now},v1={signature}"})[0], 200)
+    expect(request(shop.ports["webhooks"], "/stripe", body, {"Stripe-Signature": f"t={now},v1={signature}"})[0], 200)
 
 
 class Vendor(http.server.BaseHTTPRequestHandler):

@@ -5,6 +5,7 @@ import shutil
 import sqlite3
 from collections.abc import Callable
 
+from host import query_log
 from imports import expire
 from served_shop import Shop, expect
 from silence import DAY, HOUR, START
@@ -100,7 +101,8 @@ def test_a_restore_announces_a_file_that_only_the_intake_has_read(shop: Shop) ->
     till = open_shop(shop, FIRST)
     till.go_to(END + 8 * DAY)
     shop.stop()
-    ends = till.query("SELECT id, next FROM partitions WHERE topic NOT IN ('rfm.requests', 'rfm.events', 'rfm.intake')")
+    others = "topic NOT IN ('rfm.requests', 'rfm.events', 'rfm.intake')"
+    ends = query_log(till.shop.data, f"SELECT id, next FROM partitions WHERE {others}")
     shutil.copytree(shop.data / "snapshots", shop.folder / "snapshots")
     till.start()
     till.send(export(till, SECOND, today=8))

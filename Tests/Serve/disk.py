@@ -77,11 +77,7 @@ class Disk:
         self.set_space(UNLIMITED, UNLIMITED)
         self.root = Node(is_folder=True)
         self.nodes = {self.path.stat().st_ino: self.root}
-        self.environment = {
-            "LD_PRELOAD": os.environ["RFMD_DISK_LIBRARY"],
-            "RFMD_DISK": str(self.path),
-            "RFMD_DISK_CONTROL": str(self.control),
-        }
+        self.environment = {"RFMD_DISK": str(self.path), "RFMD_DISK_CONTROL": str(self.control)}
 
     def set_space(self, reported: int, writable: int) -> None:
         struct.pack_into("qq", self.controls, 0, reported, writable)

@@ -14,7 +14,7 @@ import threading
 import urllib.parse
 from collections.abc import Iterator
 
-from processes import PR_SET_PDEATHSIG, PRCTL, TIMEOUT, request, wait_for
+from processes import TIMEOUT, die_with_parent, request, wait_for
 from served_shop import RFMD, WELCOME, Shop, expect, expect_words
 from silence import START, append, purchase
 
@@ -61,7 +61,7 @@ def serving_at_terminal(shop: Shop, **environment: str) -> Iterator[Terminal]:
     def prepare() -> None:
         os.login_tty(theirs)
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-        PRCTL(PR_SET_PDEATHSIG, signal.SIGKILL)
+        die_with_parent()
 
     process = subprocess.Popen([RFMD, "serve"], cwd=shop.folder, env=shop.environment | environment, preexec_fn=prepare)
     os.close(theirs)
@@ -143,7 +143,7 @@ def test_a_new_shop_is_set_up(shop: Shop) -> None:
         except Exception as error:
             raise AssertionError(f"the second shop has printed:\n{second.log}") from error
         finally:
-            second.kill()
+            second.close()
 
 
 def test_a_script_must_name_the_currency(shop: Shop) -> None:

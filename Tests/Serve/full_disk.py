@@ -23,7 +23,7 @@ def test_below_the_reserve_only_new_records_are_refused(shop: Shop) -> None:
     expect_words(shop.await_problem("is full"), *words)
     expect_words(shop.rfmd("status", status=None), "not ready", *words)
     # A load balancer or a monitor that asks only the receiver learns it too.
-    shop.wait_for("the receiver's /readyz", lambda: words[0] in request(shop.ports["monitor"], "/readyz?verbose")[1])
+    shop.wait_for("the receiver's /readyz", lambda: words[0] in request(shop.ports["receiver"], "/readyz?verbose")[1])
     (shop.folder / "orders.csv").write_text(EXPORT)
     expect_words(shop.rfmd(f"import --send {shop.folder}/orders.csv --currency EUR --zone UTC", status=1), *words)
     expect_words(shop.rfmd("merge --yes customer-00000 customer-00001", status=1), *words)

@@ -1,36 +1,30 @@
 """scenarios.py MODULE[.NAME]...: runs the modules' `test_` functions, each with a shop of its own.
 
-RFMD_BINARY names rfmd, RFMD_DISK_LIBRARY the compiled disk.c, and RFMD_CLOCK_LIBRARY the compiled ../Shop/clock.c.
-The scenarios mostly wait, so several run at once.
+RFMD_BINARY names rfmd. The scenarios mostly wait, so several run at once.
 """
 
 import concurrent.futures
 import importlib
 import pathlib
 import sys
-import tempfile
 import time
 import traceback
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Shop"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Harness"))
 
-from served_shop import Shop  # noqa: E402
+from served_shop import temporary_shop
 
 AT_ONCE = 4
 
 
 def passes(module: str, name: str) -> bool:
     began = time.monotonic()
-    with tempfile.TemporaryDirectory(prefix="rfmd-serve-") as folder:
-        shop = Shop(pathlib.Path(folder).resolve())
-        try:
+    try:
+        with temporary_shop() as shop:
             getattr(importlib.import_module(module), name)(shop)
-        except Exception:
-            log = "\n".join([line for line in shop.log.splitlines() if "code=customers_exported" not in line][-25:])
-            print(f"{name} FAILED\n{traceback.format_exc()}The end of rfmd's log:\n{log}", flush=True)
-            return False
-        finally:
-            shop.kill()
+    except Exception:
+        print(f"{name} FAILED\n{traceback.format_exc()}", flush=True)
+        return False
     print(f"{name} passed in {time.monotonic() - began:.0f} s", flush=True)
     return True
 

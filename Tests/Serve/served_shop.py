@@ -7,23 +7,21 @@ import json
 import os
 import pathlib
 import shlex
-import signal
-import sqlite3
-import subprocess
+import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 
 from disk import Disk
+from host import Host, query_log
 from ledger import LADDER, ORDERS_PER_CUSTOMER, Destination, Ledger, Order
-from processes import TIMEOUT, Service, free_ports, request, wait_for
+from preload import build_library
+from processes import Service, request
 
-RFMD = os.environ["RFMD_BINARY"]
+RFMD = os.path.abspath(os.environ["RFMD_BINARY"])
 TOKEN = "hush-this-is-the-shops-token"
 # rfmd prints this when every service is ready or has failed.
 WELCOME = "Other commands find this shop"
-# A shell finds the binary under its usual name, so that commands can be pasted from messages.
-ENVIRONMENT = {"PATH": f"{pathlib.Path(RFMD).parent}:{os.environ['PATH']}", "TZ": "UTC", "LANG": "C.UTF-8"}
 
 
 def expect(found: object, wanted: object) -> None:
@@ -36,48 +34,37 @@ def expect_words(text: str, *phrases: str) -> None:
         assert phrase in " ".join(text.split()), f"{phrase!r} is missing from:\n{text}"
 
 
-class Shop:
+class Shop(Host):
     def __init__(self, folder: pathlib.Path) -> None:
-        self.folder, self.config = folder, folder / "rfmd.yaml"
+        super().__init__(folder, RFMD, {"PATH": os.environ["PATH"], "TZ": "UTC", "LANG": "C.UTF-8"})
         self.disk, self.ledger, self.crm = Disk(folder), Ledger(), Destination()
         self.data = self.disk.path / "data"
-        self.ports = free_ports(["daemon", "cockpit", "sender", "receiver", "monitor"])
-        self.environment = ENVIRONMENT.copy()
         self.service: Service | None = None
-        self.log_start = 0
-        address = {name: f"127.0.0.1:{port}" for name, port in self.ports.items()}
+        self.other_folder = folder / "other-folder"
+        self.other_folder.mkdir()
         self.token = self.secret("token", TOKEN)
         self.key = self.secret("key", "whsec_" + base64.b64encode(os.urandom(32)).decode())
         self.route = {"path": "/orders", "topic": "shop.events", "kind": "bearer", "secrets": [self.token]}
-        self.settings = {
+        self.settings = self.with_addresses({
             "data": "disk/data", "money": {"currency": "EUR"}, "time": {"zone": "UTC"},
             "inputs": [{"topic": "shop.events"}], "identity": {}, "ladders": LADDER, "warnings": [],
-            "http": {"listen": address["daemon"]}, "cockpit": {"listen": address["cockpit"]},
-            "deliver": {"listen": address["sender"]},
-            "receive": {"listen": address["receiver"], "monitor": address["monitor"], "routes": [self.route]},
-            "destinations": [self.destination("crm", self.crm)],
-        }
-
-    def secret(self, name: str, text: str) -> dict:
-        (self.folder / name).touch(0o600)
-        (self.folder / name).write_text(text)
-        return {"file": str(self.folder / name)}
+            "receive": {"routes": [self.route]}, "destinations": [self.destination("crm", self.crm)],
+        })
 
     def destination(self, name: str, server: Destination, **more: object) -> dict:
         return {"name": name, "kind": "webhook", "url": server.url, "secrets": [self.key]} | more
 
     def configure(self, **changes: object) -> None:
         self.settings |= changes
-        self.config.write_text("".join(f"{key}: {json.dumps(value)}\n" for key, value in self.settings.items()))
+        self.write(self.settings)
 
     def use_faulty_disk(self) -> None:
-        self.environment |= self.disk.environment
+        self.environment |= self.disk.environment | {"LD_PRELOAD": build_library("Tests/Serve/disk.c", self.folder)}
 
     # The process
 
     def launch(self, arguments: str = "") -> None:
-        self.log_start += len(self.log)
-        self.service = Service("serve", f"{shlex.quote(RFMD)} serve {arguments}", self.folder, self.environment)
+        self.service = self.spawn("serve", f"{shlex.quote(RFMD)} serve {arguments}")
 
     def start(self, **changes: object) -> None:
         self.configure(**changes)
@@ -89,17 +76,12 @@ class Shop:
         expect(self.service.process.returncode, 0)
 
     def kill(self) -> None:
-        if self.service:
-            self.service.stop(signal.SIGKILL)
+        self.service.crash()
 
     @property
     def log(self) -> str:
         """What rfmd has printed since its latest start."""
-        path = self.folder / "serve.out"
-        return path.read_text(errors="replace")[self.log_start :] if path.exists() else ""
-
-    def wait_for(self, what: str, condition: Callable[[], object]) -> None:
-        wait_for(what, lambda: self.service.require_running() or condition())
+        return self.service.log if self.service else ""
 
     def await_log(self, phrase: str) -> None:
         self.wait_for(f"{phrase!r} in the log", lambda: phrase in self.log)
@@ -109,7 +91,7 @@ class Shop:
 
     def await_ready(self) -> None:
         self.await_log(WELCOME)
-        self.wait_for("readiness", lambda: self.readiness()[0] == 200)
+        self.await_readiness("daemon")
 
     def await_problem(self, phrase: str) -> str:
         """Returns the first response of /readyz that fails with these words."""
@@ -122,11 +104,9 @@ class Shop:
 
     def shell(self, command: str, status: int | None = 0) -> str:
         """Runs a command in a folder that is not the shop's, and returns all that it prints."""
-        result = subprocess.run(
-            command, shell=True, cwd="/", env=self.environment, input="", text=True, timeout=TIMEOUT,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        assert status in (None, result.returncode), f"{command} exited with {result.returncode}:\n{result.stdout}"
-        return result.stdout
+        code, output = self.execute(command, self.other_folder)
+        assert status in (None, code), f"{command} exited with {code}:\n{output}"
+        return output
 
     def rfmd(self, command: str, status: int | None = 0) -> str:
         return self.shell(f"exec {shlex.quote(RFMD)} {command} --config {self.config}", status)
@@ -135,7 +115,7 @@ class Shop:
 
     def post(self, event: dict, path: str = "/orders") -> int:
         headers = {"Authorization": f"Bearer {TOKEN}"}
-        return request(self.ports["receiver"], path, json.dumps(event).encode(), headers)[0]
+        return request(self.ports["webhooks"], path, json.dumps(event).encode(), headers)[0]
 
     def send(self, order: Order | None = None) -> int:
         order = order or self.ledger.new_order()
@@ -175,11 +155,9 @@ class Shop:
     # Comparisons
 
     def topic_settings(self) -> dict[str, dict[str, str]]:
-        """Reads them from the file, as docs/development/formats/log.md describes it."""
         found = collections.defaultdict(dict)
-        with contextlib.closing(sqlite3.connect(f"file:{self.data}/log.db?mode=ro", uri=True)) as database:
-            for topic, name, value in database.execute("SELECT topic, name, value FROM settings").fetchall():
-                found[topic][name] = value
+        for topic, name, value in query_log(self.data, "SELECT topic, name, value FROM settings"):
+            found[topic][name] = value
         return found
 
     def totals(self) -> dict[str, tuple[int, int]]:
@@ -211,3 +189,18 @@ class Shop:
     def check(self) -> None:
         self.check_totals()
         self.check_events(self.crm)
+
+
+@contextlib.contextmanager
+def temporary_shop() -> Iterator[Shop]:
+    """An exception that passes through gets the end of rfmd's log as a note."""
+    with tempfile.TemporaryDirectory(prefix="rfmd-serve-") as folder:
+        shop = Shop(pathlib.Path(folder).resolve())
+        try:
+            yield shop
+        except Exception as error:
+            lines = [line for line in shop.log.splitlines() if "code=customers_exported" not in line]
+            error.add_note("\n".join(["The end of rfmd's log:", *lines[-25:]]))
+            raise
+        finally:
+            shop.close()

@@ -99,7 +99,7 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     shop.wait_for("the source", source)
     expect(source(), {"topic": "shop.events", "last_order": None, "last_click": None, "refused": []})
     shop.sell(1)
-    expect(request(shop.ports["receiver"], "/orders", b"{}", {"Authorization": "Bearer wrong"})[0], 401)
+    expect(request(shop.ports["webhooks"], "/orders", b"{}", {"Authorization": "Bearer wrong"})[0], 401)
     for number in range(3):
         expect(shop.post(purchase("ann", START + number) | {"amount": None}), 200)
     shop.wait_for("the problem on Overview", lambda: source_alerts(shop) == [("orders_unreadable", "shop.events")])

@@ -37,16 +37,19 @@ def test_the_cockpit_starts_once_its_port_is_free(shop: Shop) -> None:
 
 
 def test_the_daemon_starts_once_its_port_is_free(shop: Shop) -> None:
-    # By default, what has arrived before the daemon's first start is history, and causes no events.
-    shop.configure(emit_from="earliest")
     # Unlike a listening socket, this one refuses the connections of `rfmd status` at once.
     with socket.socket() as squatter:
-        squatter.bind(("127.0.0.1", shop.ports["daemon"]))
+        squatter.bind(("127.0.0.1", 0))
+        shop.ports["daemon"] = squatter.getsockname()[1]
+        # By default, what has arrived before the daemon's first start is history, and causes no events.
+        shop.configure(emit_from="earliest", http={"listen": shop.address("daemon")})
         shop.launch()
         shop.await_log("Address already in use")
         shop.sell(5)
         expect_words(shop.rfmd("status", status=1), "http.listen", "Address already in use")
-    shop.await_ready()
+        # This frees the port for rfmd, and still keeps it from other tests.
+        squatter.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        shop.await_ready()
     shop.check()
     assert "Address already in use" not in shop.rfmd("status")
 

@@ -1,15 +1,11 @@
 """A shop that lives on files, with the wall clock. rfmd is stopped while time passes, because it distrusts a jump."""
 
-import contextlib
 import json
-import os
 import re
-import sqlite3
-import struct
-import time
 from collections.abc import Callable
 
-from processes import TIMEOUT
+from host import query_log
+from preload import Clock
 from served_shop import Shop, expect_words
 from silence import instant
 
@@ -20,15 +16,14 @@ EVENT_TOPICS = "topic GLOB 'rfm.*-changes' OR topic IN " + str(
 
 class Till:
     def __init__(self, shop: Shop, **settings: object) -> None:
-        self.shop, self.batches = shop, {}
-        (shop.folder / "clock").write_bytes(bytes(8))
-        shop.environment |= {"LD_PRELOAD": os.environ["RFMD_CLOCK_LIBRARY"], "SHOP_CLOCK": str(shop.folder / "clock")}
+        self.shop, self.batches, self.clock = shop, {}, Clock(shop.folder)
+        shop.environment |= self.clock.environment
         shop.configure(partitions=3, destinations=[], **settings)
 
     def go_to(self, seconds: int) -> None:
         if self.shop.service and self.shop.service.process.poll() is None:
             self.shop.stop()
-        (self.shop.folder / "clock").write_bytes(struct.pack("q", seconds - int(time.time())))
+        self.clock.set(seconds)
         self.start()
 
     def start(self) -> None:
@@ -52,24 +47,17 @@ class Till:
         expect_words(outputs[-1], " sent to rfmd: ")
         self.shop.wait_for("the lag", self.is_idle)
 
-    def query(self, sql: str) -> list[tuple]:
-        """Reads the log as docs/development/formats/log.md describes it, which is faster than a command."""
-        with contextlib.closing(sqlite3.connect(f"file:{self.shop.data}/log.db?mode=ro", uri=True)) as database:
-            return database.execute(sql).fetchall()
-
     def records(self, topic: str) -> int:
-        return self.query(f"SELECT sum(next) FROM partitions WHERE topic = '{topic}'")[0][0]
+        return query_log(self.shop.data, f"SELECT sum(next) FROM partitions WHERE topic = '{topic}'")[0][0]
 
     def await_records(self, topic: str, count: int, gives_up: Callable[[], object]) -> None:
         """Returns within milliseconds of the commit, so that a kill can follow."""
-        deadline = time.monotonic() + TIMEOUT
-        while self.records(topic) < count and not gives_up():
-            assert time.monotonic() < deadline, f"{topic} has fewer than {count} records"
-            time.sleep(0.002)
+        self.shop.wait_for(f"{count} records in {topic}", lambda: self.records(topic) >= count or gives_up(), 0.002)
 
     def events(self) -> list[dict]:
         """Includes the events that earlier calls have found, and that have expired since."""
-        self.batches |= self.query(
+        self.batches |= query_log(
+            self.shop.data,
             f"SELECT id, bytes FROM batches WHERE id >> 44 IN (SELECT id FROM partitions WHERE {EVENT_TOPICS})")
         return [
             json.JSONDecoder().raw_decode(batch[found.start() :].decode(errors="replace"))[0]

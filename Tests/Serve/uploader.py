@@ -1,9 +1,8 @@
 """Uploads files to a shop's cockpit over TCP, as the page or a manager's script does."""
 
-import http.client
 import json
 
-from processes import TIMEOUT
+from processes import request
 from served_shop import Shop, expect
 
 
@@ -20,15 +19,9 @@ class Uploader:
         self.headers = {"Authorization": "Bearer " + next(word for word in words if word.startswith("rfmd_"))}
 
     def call(self, method: str, path: str, body: bytes | dict | None = None, status: int = 200) -> dict:
-        connection = http.client.HTTPConnection("127.0.0.1", self.shop.ports["cockpit"], timeout=TIMEOUT)
-        try:
-            data = json.dumps(body).encode() if isinstance(body, dict) else body
-            connection.request(method, "/v1/uploads" + path, data, self.headers)
-            response = connection.getresponse()
-            text = response.read().decode()
-        finally:
-            connection.close()
-        assert response.status == status, f"{method} {path} gave {response.status}: {text}"
+        data = json.dumps(body).encode() if isinstance(body, dict) else body
+        found, text = request(self.shop.ports["cockpit"], "/v1/uploads" + path, data, self.headers, method)
+        assert found == status, f"{method} {path} gave {found}: {text}"
         return json.loads(text)
 
     def store(self, files: dict[str, bytes | str]) -> dict:

@@ -10,7 +10,7 @@ from confluent_kafka import admin
 CLIENT_PROPERTIES = {
     "security.protocol": "sasl_plaintext", "sasl.mechanism": "PLAIN", "sasl.username": "rfmd", "sasl.password": "hush"}
 BROKER_PROPERTIES = """
-listeners=PLAINTEXT://127.0.0.1:{broker},SASL_PLAINTEXT://127.0.0.1:{sasl},CONTROLLER://127.0.0.1:{controller}
+listeners=PLAINTEXT://127.0.0.1:{broker},SASL_PLAINTEXT://127.0.0.1:{sasl},CONTROLLER://127.0.0.1:{broker-controller}
 advertised.listeners=PLAINTEXT://127.0.0.1:{broker},SASL_PLAINTEXT://127.0.0.1:{sasl}
 listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT
 sasl.enabled.mechanisms=PLAIN

@@ -1,29 +1,10 @@
-"""Configures a single Kafka broker, and reads from it with a client of the test's own."""
+"""Reads from a Kafka broker and writes to it, with a client of the test's own."""
 
 import contextlib
 
 import confluent_kafka as kafka
 from confluent_kafka import admin
 from processes import TIMEOUT
-
-CLUSTER_IDS = {
-    "broker": "cmVmZXJlbmNlLXNob3AtMQ", "new-broker": "cmVmZXJlbmNlLXNob3AtMg", "last-broker": "cmVmZXJlbmNlLXNob3AtMw"}
-PROPERTIES = """
-process.roles=broker,controller
-node.id=1
-listeners=PLAINTEXT://127.0.0.1:{broker},CONTROLLER://127.0.0.1:{controller}
-advertised.listeners=PLAINTEXT://127.0.0.1:{broker}
-controller.listener.names=CONTROLLER
-controller.quorum.voters=1@127.0.0.1:{controller}
-log.dirs={name}-data
-auto.create.topics.enable=false
-offsets.topic.replication.factor=1
-offsets.topic.num.partitions=2
-transaction.state.log.replication.factor=1
-transaction.state.log.min.isr=1
-transaction.state.log.num.partitions=2
-group.initial.rebalance.delay.ms=0
-"""
 
 
 def create(topics: list[str], address: str) -> None:

@@ -15,8 +15,7 @@ from audit import Audit
 from delivery_checks import taken
 from installation import ERP_SECRET, Installation
 from ledger import Ledger, Person
-from page import ROOT
-from processes import request
+from processes import ROOT, request
 from shop import Shop
 
 DUE, WITHDRAWN = "rfm.action.due.v1", "rfm.action.withdrawn.v1"
@@ -83,7 +82,7 @@ def check_alert(site: Installation, count: int) -> None:
     def samples() -> list[tuple[str, str]]:
         return re.findall(r"(?m)^(rfmd_deliver_orphaned_messages.*) (.+)", request(site.ports["sender"], "/metrics")[1])
 
-    site.wait("the metric of orphaned messages", samples)
+    site.wait_for("the metric of orphaned messages", samples)
     alert = {"exp_labels": {"severity": "warning", "destination": "crm"}, "exp_annotations": {
         "summary": "messages wait for a destination that is not configured",
         "description": f"Messages waiting for crm: {count}. Restore the name, or run {MOVE} "
@@ -108,7 +107,7 @@ def rename(site: Installation, shop: Shop, audit: Audit) -> None:
     site.report.begin("Rename a destination while messages wait")
     site.set_webhook("crm", faults=["fail"])
     people = call(site, shop, audit, "second_call", 3)
-    site.wait("the CRM to fail every action", lambda: {person.id for person in people} <= {
+    site.wait_for("the CRM to fail every action", lambda: {person.id for person in people} <= {
         event["customer"] for each in site.received("crm") for event in each["events"]})
     outputs = {"the reload": reload(site, "sales"), "rfmd status": site.run("rfmd status --config shop.yaml")}
     site.report.add("rename", [

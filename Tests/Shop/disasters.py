@@ -20,7 +20,8 @@ import trade
 from audit import Audit
 from call_checks import Called
 from delivery_checks import taken
-from installation import KAFKA_HOME, Installation
+from installation import Installation
+from kafka_broker import KAFKA_HOME
 from ledger import Ledger
 from served_installation import ServedInstallation
 from shop import Shop

@@ -44,7 +44,7 @@ def post(site: Installation, path: str, body: dict, **parameters: object) -> Non
         answers.append(request(site.ports["cockpit"], path, json.dumps(body).encode(), headers))
         return answers[-1][0] != 503 or "the customers are not up to date" not in answers[-1][1]
 
-    site.wait("the cockpit's customers to be up to date", is_answered)
+    site.wait_for("the cockpit's customers to be up to date", is_answered)
     status, text = answers[-1]
     if status not in (200, 204):
         site.report.add("edits", [f"{path} answered {status}: {text}"])
@@ -53,7 +53,7 @@ def post(site: Installation, path: str, body: dict, **parameters: object) -> Non
 def publish(site: Installation, **draft: object) -> None:
     revision = json.loads(site.cockpit("/v1/edits"))["revision"]
     post(site, "/v1/edits", {"revision": revision, "confirm": True} | draft)
-    site.wait("the edit to be in force", lambda: json.loads(site.cockpit("/v1/edits"))["settled"])
+    site.wait_for("the edit to be in force", lambda: json.loads(site.cockpit("/v1/edits"))["settled"])
 
 
 def allow_edits(site: Installation) -> None:

@@ -1,10 +1,10 @@
 """Reads the embedded log from outside, as broker.py reads Kafka: records through `rfmd topic read`, offsets by SQL."""
 
-import contextlib
 import json
 import sqlite3
 import subprocess
 
+from host import query_log
 from installation import Installation
 from processes import TIMEOUT
 
@@ -49,16 +49,12 @@ class Reader:
         # For each topic, the ranges of its partitions when it was last read, and its records then.
         self.known: dict[str, tuple[list, list[Record]]] = {}
 
-    def query(self, text: str, *values: str) -> list[tuple]:
-        with contextlib.closing(sqlite3.connect(f"file:{self.site.data}/log.db?mode=ro", TIMEOUT, uri=True)) as log:
-            return log.execute(text, values).fetchall()
-
     def is_up(self) -> bool:
         return True
 
     def intake_has_read(self, topics: list[str]) -> bool:
         try:
-            lags = dict(self.query("""
+            lags = dict(query_log(self.site.data, """
                 SELECT topic, sum(partitions.next - coalesce(offsets.next, 0)) FROM partitions
                 LEFT JOIN offsets ON partition = id AND group_id = 'rfmd-intake' GROUP BY topic"""))
         except sqlite3.OperationalError:
@@ -71,7 +67,7 @@ class Reader:
         return [record for topic in topics for record in self.read_one(topic)]
 
     def read_one(self, topic: str) -> list[Record]:
-        ranges = self.query("SELECT id, first, next FROM partitions WHERE topic = ?", topic)
+        ranges = query_log(self.site.data, "SELECT id, first, next FROM partitions WHERE topic = ?", topic)
         if not ranges:
             return []
         if self.known.get(topic, [None])[0] != ranges:

@@ -13,15 +13,15 @@ import sys
 import time
 import typing
 
-import broker
 import yaml
+from host import Host
+from kafka_broker import KAFKA_HOME, KAFKA_TOOLS
 from ledger import ZONE_NAME
-from page import ROOT, Page
-from processes import TIMEOUT, Service, free_ports, request, wait_for
+from page import Page
+from processes import ROOT, TIMEOUT, Service, request
 from report import Report
 from webhooks import SECRETS, Webhooks
 
-KAFKA_HOME = os.environ.get("KAFKA_HOME")
 ERP_SECRET = "whsec_cmVmZXJlbmNlLXNob3Atc2lnbmluZy1rZXk="
 # The events that the shop's ERP gets by webhook, and their topics.
 ERP_EVENTS = {
@@ -34,18 +34,25 @@ FILES = {
     ("snapshots", "folder"): "snapshots", ("cockpit", "folder"): "cockpit", ("cockpit", "socket"): "cockpit.socket",
     ("deliver", "folder"): "deliver",
 }
+# The shop's brokers have Kafka's default retention, so that rfmd must set its own.
+BROKER_OVERRIDES = """
+log.retention.ms=604800000
+offsets.topic.num.partitions=2
+transaction.state.log.num.partitions=2
+"""
 
 
-class Installation(abc.ABC):
+class Installation(Host, abc.ABC):
     # The Reader of broker.py or of embedded_log.py.
     topics: typing.Any
-    config = "shop.yaml"
+    config_name = "shop.yaml"
 
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report, is_served: bool) -> None:
-        self.folder, self.report, self.is_served = folder, report, is_served
-        self.ports = free_ports([
-            "broker", "controller", "sasl", "new-broker", "new-controller", "last-broker", "last-controller", "second",
-            "webhooks", *SERVICES.values()])
+        tools = [str(KAFKA_TOOLS)] if KAFKA_HOME else []
+        path = ":".join([os.path.dirname(sys.executable), *tools, os.environ["PATH"]])
+        super().__init__(folder, binary, os.environ | {
+            "PATH": path, "LOG_DIR": str(folder / "broker-logs"), "KAFKA_HEAP_OPTS": "-Xms128m -Xmx512m"})
+        self.report, self.is_served = report, is_served
         self.database = f"postgresql://admin@/postgres?host={folder}/database&port=5432"
         self.page = Page({
             "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
@@ -60,42 +67,25 @@ class Installation(abc.ABC):
         # The length of the ERP's log when the sender's queues went back to a backup.
         self.queues_restored_at = 0
         self.requests: dict[str, list[dict]] = {}
-        self.services: dict[str, Service] = {}
-        (folder / "rfmd").symlink_to(binary)
-        path = [str(folder), os.path.dirname(sys.executable), os.environ["PATH"]]
-        if KAFKA_HOME:
-            path.insert(2, str(pathlib.Path(KAFKA_HOME, "bin").resolve()))
-        self.environment = os.environ | {
-            "PATH": ":".join(path), "LOG_DIR": str(folder / "broker-logs"), "KAFKA_HEAP_OPTS": "-Xms128m -Xmx512m",
-        }
-
-    def address(self, name: str) -> str:
-        return f"127.0.0.1:{self.ports[name]}"
 
     def open(self) -> None:
         for name, secret in (SECRETS | {"klaviyo.key": "hush-key"}).items():
-            (self.folder / name).touch(0o600)
-            (self.folder / name).write_text(f"{secret}\n")
+            self.secret(name, f"{secret}\n")
         # PostgreSQL may run as another user.
         self.folder.chmod(0o711)
-        self.start("database", f"{shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database")
+        # After SIGKILL, its children and shared memory would remain. SIGQUIT must not leave core files instead.
+        command = f"prlimit --core=0 {shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database"
+        self.spawn("database", command).crash_signal = signal.SIGQUIT
         self.start_receivers()
 
     def start_receivers(self) -> None:
-        self.start("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
+        self.spawn("receivers", f"python3 {shlex.quote(str(ROOT))}/Tests/Receivers/receivers.py . "
                    "erp=webhook crm=webhook klaviyo=klaviyo")
         self.set_webhook("erp")
         self.ports |= json.loads((self.folder / "ports").read_text())
 
-    def start_broker(self, name: str, controller: str, overrides: str = "") -> None:
-        properties = broker.PROPERTIES.format(name=name, broker=self.ports[name], controller=self.ports[controller])
-        (self.folder / f"{name}.properties").write_text(properties + overrides)
-        self.run(f"kafka-storage.sh format -t {broker.CLUSTER_IDS[name]} -c {name}.properties")
-        self.start(name, f"kafka-server-start.sh {name}.properties")
-
-    def close(self) -> None:
-        for service in self.services.values():
-            service.crash()
+    def start_broker(self, name: str = "broker", overrides: str = "") -> None:
+        super().start_broker(name, BROKER_OVERRIDES + overrides)
 
     # What differs between the installations
 
@@ -142,7 +132,7 @@ class Installation(abc.ABC):
             else:
                 for line in text.splitlines():
                     if line.endswith("&"):
-                        self.start(SERVICES[line.split()[1]], line.removesuffix("&"))
+                        self.spawn(SERVICES[line.split()[1]], line.removesuffix("&"))
                     else:
                         self.run(line)
                     if settles:
@@ -152,8 +142,7 @@ class Installation(abc.ABC):
 
     @property
     def settings(self) -> dict:
-        file = self.folder / self.config
-        return yaml.safe_load(file.read_text()) if file.exists() else {}
+        return yaml.safe_load(self.config.read_text()) if self.config.exists() else {}
 
     @property
     def data(self) -> pathlib.Path:
@@ -170,16 +159,13 @@ class Installation(abc.ABC):
 
     def configure(self, keys: dict) -> None:
         """Replaces keys of shop.yaml. Everything in which the test's configuration differs from the page's is here."""
-        settings = self.settings | keys | {"partitions": self.partitions, "http": {"listen": self.address("daemon")}}
+        settings = self.with_addresses(self.settings | keys | {"partitions": self.partitions})
         if "kafka" in settings:
             settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
         if "contact" in settings:
             # A slow intake would postpone a scene's actions by an hour. The second form tests this waiting.
             settings["contact"]["wait_for_orders"] = False
         settings.setdefault("snapshots", {}).update(self.snapshots)
-        settings.setdefault("cockpit", {})["listen"] = self.address("cockpit")
-        settings.setdefault("deliver", {})["listen"] = self.address("sender")
-        settings["receive"] |= {"listen": self.address("webhooks"), "monitor": self.address("receiver")}
         if "destinations" in keys:
             settings["destinations"][0]["url"] = f"http://{self.address('klaviyo')}"
             settings["destinations"].append({
@@ -188,23 +174,18 @@ class Installation(abc.ABC):
             })
         self.write(settings)
 
-    def write(self, settings: dict) -> None:
-        (self.folder / self.config).write_text(yaml.safe_dump(settings, sort_keys=False))
-
     # Processes
 
     def run(self, command: str) -> str:
-        result = subprocess.run(
-            command, shell=True, cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
-        self.report.note(f"$ {command}\n{result.stdout}")
-        if result.returncode:
-            self.report.add("commands", [f"{command} exited with {result.returncode}: {result.stdout[-600:]}"])
-        return result.stdout
+        status, output = self.execute(command)
+        self.report.note(f"$ {command}\n{output}")
+        if status:
+            self.report.add("commands", [f"{command} exited with {status}: {output[-600:]}"])
+        return output
 
-    def start(self, name: str, command: str) -> None:
+    def spawn(self, name: str, command: str) -> Service:
         self.report.note(f"$ {command} &")
-        self.services[name] = Service(name, command, self.folder, self.environment)
+        return super().spawn(name, command)
 
     def runs(self, name: str) -> bool:
         return self.processes(name)[0] in self.services
@@ -218,27 +199,18 @@ class Installation(abc.ABC):
             self.services[process].stop()
             self.services[process].start()
 
-    def wait(self, what: str, condition) -> None:
-        def is_met() -> bool:
-            for service in self.services.values():
-                service.require_running()
-            return condition()
-
-        wait_for(what, is_met)
-
     def settle(self) -> None:
         """Waits until the daemons have applied every webhook, and the cockpit and the sender are ready."""
         if not self.runs("daemon"):
             return
         topics = self.inputs
-        self.wait("the intake to catch up", lambda: self.topics.intake_has_read(topics))
-        self.await_readiness()
+        self.wait_for("the intake to catch up", lambda: self.topics.intake_has_read(topics))
+        self.await_services()
 
-    def await_readiness(self) -> None:
+    def await_services(self) -> None:
         for name, query in ("daemon", "?lag=0"), ("second", "?lag=0"), ("cockpit", "?behind=5"), ("sender", ""):
             if self.runs(name):
-                where = self.ports[name], f"/readyz{query}"
-                self.wait(f"the {name} to be ready", lambda where=where: request(*where)[0] == 200)
+                self.await_readiness(name, query)
 
     def await_cockpit(self) -> None:
         """Waits until the cockpit shows everything that has been sent so far."""
@@ -248,7 +220,7 @@ class Installation(abc.ABC):
             waited, behind = time.time() - sent, json.loads(self.cockpit("/v1/status"))["behind_seconds"]
             return behind is not None and behind + 1 < waited
 
-        self.wait("the cockpit to catch up", is_current)
+        self.wait_for("the cockpit to catch up", is_current)
 
     # What can be observed
 
@@ -269,7 +241,7 @@ class Installation(abc.ABC):
         """Sets a webhook receiver's Mode (Tests/Receivers/receivers.py)."""
         (self.folder / f"{name}.new").write_text(json.dumps({"secrets": [ERP_SECRET]} | mode))
         file = (self.folder / f"{name}.new").rename(self.folder / f"{name}.mode")
-        self.wait("the receivers", lambda: not file.exists())
+        self.wait_for("the receivers", lambda: not file.exists())
 
     def received(self, name: str) -> list[dict]:
         """Returns the requests in a receiver's log. A log only grows, so each line is parsed once."""

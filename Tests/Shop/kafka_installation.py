@@ -18,9 +18,9 @@ class KafkaInstallation(Installation):
         self.running_brokers = ["broker"]
 
     def open(self) -> None:
-        self.start_broker("broker", "controller")
+        self.start_broker()
         super().open()
-        self.wait("the broker", self.topics.is_up)
+        self.wait_for("the broker", self.topics.is_up)
 
     def processes(self, *names: str) -> list[str]:
         return list(names)
@@ -31,20 +31,19 @@ class KafkaInstallation(Installation):
 
     def go_on(self) -> None:
         for name, command in COMMANDS.items():
-            self.start(name, f"rfmd {command} --config shop.yaml")
+            self.spawn(name, f"rfmd {command} --config shop.yaml")
 
     def change_cluster(self, name: str, mirrors: bool) -> None:
-        self.start_broker(f"{name}-broker", f"{name}-controller")
+        self.start_broker(f"{name}-broker")
         self.running_brokers.append(f"{name}-broker")
         address, topics = self.address(f"{name}-broker"), self.inputs
         # Each topic's first record is left out, so that the offsets differ.
         records = [each for each in self.topics.read(topics) if mirrors and each.offset() > 0]
         self.leave_topics(broker.Reader(self.ports[f"{name}-broker"]))
-        self.wait("the new broker", self.topics.is_up)
+        self.wait_for("the new broker", self.topics.is_up)
         broker.create(topics, address)
         broker.copy(records, address)
-        file = self.folder / "shop.yaml"
-        file.write_text(file.read_text().replace(self.settings["kafka"]["bootstrap"], address))
+        self.config.write_text(self.config.read_text().replace(self.settings["kafka"]["bootstrap"], address))
         self.restart("receiver")
 
     def lose_cluster(self) -> None:

@@ -36,9 +36,9 @@ class ManagedShop(KafkaInstallation):
     def open(self) -> None:
         (self.folder / "log.properties").write_text(acls.LOG_PROPERTIES)
         self.environment["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile=log.properties"
-        self.start_broker("broker", "controller", acls.BROKER_PROPERTIES.format_map(self.ports))
+        self.start_broker("broker", acls.BROKER_PROPERTIES.format_map(self.ports))
         self.start_receivers()
-        self.wait("the broker", self.topics.is_up)
+        self.wait_for("the broker", self.topics.is_up)
         client = {"bootstrap.servers": self.address("broker"), "log_level": 0}
         administrator = admin.AdminClient(client)
         administrator.create_topics([admin.NewTopic("orders", PARTITIONS, 1)])["orders"].result()
@@ -48,12 +48,12 @@ class ManagedShop(KafkaInstallation):
         acls.grant(administrator, self.run("rfmd validate --acls --config daemon.yaml"))
         self.order(BUYERS, days_ago=5)
         for name in DAEMONS:
-            self.start(name, f"rfmd run --config {name}.yaml")
-        self.wait("a shard on each daemon", lambda: self.metric("rfmd_shards") == [1, 1])
+            self.spawn(name, f"rfmd run --config {name}.yaml")
+        self.wait_for("a shard on each daemon", lambda: self.metric("rfmd_shards") == [1, 1])
         (self.folder / "shop.yaml").symlink_to("daemon.yaml")
-        self.start("cockpit", "rfmd cockpit --config shop.yaml")
-        self.start("sender", "rfmd deliver --config shop.yaml")
-        self.await_readiness()
+        self.spawn("cockpit", "rfmd cockpit --config shop.yaml")
+        self.spawn("sender", "rfmd deliver --config shop.yaml")
+        self.await_services()
         self.await_cockpit()
 
     def write_configuration(self, daemon: str) -> None:
@@ -65,7 +65,7 @@ class ManagedShop(KafkaInstallation):
             "http": {"listen": self.address(daemon)}, "destinations": [destination],
             "cockpit": {"editing": True, "listen": self.address("cockpit"), "socket": "socket", "folder": "cockpit"},
             "deliver": {"listen": self.address("sender"), "folder": "queues"}}
-        (self.folder / f"{daemon}.yaml").write_text(yaml.safe_dump(settings))
+        self.write(settings, f"{daemon}.yaml")
 
     def change_file(self, old: str, new: str) -> None:
         for name in DAEMONS:
@@ -86,11 +86,11 @@ class ManagedShop(KafkaInstallation):
     def check_acls(self) -> None:
         """The broker has denied rfmd nothing. One request for a foreign topic shows that it would have said so."""
         def denials() -> set[tuple[str, str]]:
-            return acls.denials((self.folder / "broker.out").read_text())
+            return acls.denials(self.services["broker"].log)
 
         client = admin.AdminClient(acls.CLIENT_PROPERTIES | {"bootstrap.servers": self.address("sasl"), "log_level": 0})
         assert client.list_topics("payroll").topics["payroll"].error
-        self.wait("a denial", denials)
+        self.wait_for("a denial", denials)
         assert denials() == {("DESCRIBE", "Topic:LITERAL:payroll")}, denials()
 
     def link(self, role: str) -> str:
@@ -112,7 +112,7 @@ class ManagedShop(KafkaInstallation):
             return (edits["settled"] and self.metric("rfmd_edits_revision") == [edits["revision"]] * 2
                     and self.metric("rfmd_shards") == [1, 1] and activated("daemon") == activated("second"))
 
-        self.wait("the daemons to run the same rules", agree)
+        self.wait_for("the daemons to run the same rules", agree)
         return json.loads(self.cockpit("/v1/rules"))["rules_version"]
 
     def delivered(self, kind: str) -> list[dict]:

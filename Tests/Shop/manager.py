@@ -3,9 +3,8 @@
 import json
 import re
 
-from page import ROOT
 from playwright.sync_api import Locator
-from processes import TIMEOUT
+from processes import ROOT, TIMEOUT
 from visit import Place, Visit
 
 

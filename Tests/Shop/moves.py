@@ -36,7 +36,7 @@ def move(site: ServedInstallation, shop: Shop, size: int, change_configuration: 
     """Leaves as much under way as it can: messages that wait for the ERP, and webhooks that are unread."""
     site.set_webhook("erp", faults=["fail"])
     trade.orders(shop, size // 20)
-    site.wait("the ERP to fail", lambda: not site.received("erp")[-1]["taken"])
+    site.wait_for("the ERP to fail", lambda: not site.received("erp")[-1]["taken"])
     with trading(shop, orders=1, every=0.03):
         site.halt(signal.SIGTERM)
     site.set_webhook("erp")
@@ -56,7 +56,7 @@ def move(site: ServedInstallation, shop: Shop, size: int, change_configuration: 
 def to_kafka_and_back(site: ServedInstallation, shop: Shop, audit: Audit, size: int) -> None:
     no_repeats = no_repeats_from_now(site)
     site.report.begin("Move to Kafka")
-    site.start_broker("broker", "controller")
+    site.start_broker()
     move(site, shop, size, site.change_to_kafka)
     audit(no_repeats)
     scenes.play(scenes.one_mail, site, shop)

@@ -1,9 +1,9 @@
 """Extracts the steps and the list of webhooks from docs/tasks/shopify.md."""
 
-import pathlib
 import re
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from processes import ROOT
+
 # The language and the text of a code block.
 Block = tuple[str, str]
 

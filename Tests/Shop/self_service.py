@@ -57,7 +57,7 @@ def change_threshold(shop: ManagedShop, user: Manager, rival: Manager, amount: i
     undo(shop, user, moves_many)
     assert shop.agreed_rules() == original
     expect_top_tier(user, 20)
-    shop.wait("an event for each move", lambda: len(shop.delivered("changed")) == events + 2 * moved)
+    shop.wait_for("an event for each move", lambda: len(shop.delivered("changed")) == events + 2 * moved)
     user.inspect("history")
 
 
@@ -81,7 +81,7 @@ def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
     discarded it, only Undo does."""
     def change_threshold_in_file(old: int, new: int) -> None:
         shop.change_file(f"spend_total > {old}", f"spend_total > {new}")
-        shop.wait("the changed file", lambda: ("> 1001" in shop.cockpit("/v1/edits")) == (new == 1001))
+        shop.wait_for("the changed file", lambda: ("> 1001" in shop.cockpit("/v1/edits")) == (new == 1001))
 
     edited = shop.agreed_rules()
     change_threshold_in_file(1000, 1001)
@@ -111,8 +111,8 @@ def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
 
 def discard_left_out(shop: ManagedShop, users: list[Manager]) -> None:
     """The win-back loses its destination."""
-    shop.change_file("name: erp", "name: crm")
-    shop.wait("an edit that is left out", lambda: "unusable" in shop.cockpit("/v1/edits"))
+    shop.change_file('"name": "erp"', '"name": "crm"')
+    shop.wait_for("an edit that is left out", lambda: "unusable" in shop.cockpit("/v1/edits"))
     for user, view in zip(users, ["rules", "campaigns"], strict=True):
         user.go(view)
         expect(user.main).to_contain_text(user.words("refusal.destination", name="erp"))
@@ -156,7 +156,7 @@ def add_first_tag(shop: ManagedShop) -> None:
     assert status == 200, text
     shop.agreed_rules()
     shop.order({"moby": 5000}, days_ago=1)
-    shop.wait("the tag's event", lambda: [each["customer_id"] for each in shop.delivered("rfm.tag.")] == ["moby"])
+    shop.wait_for("the tag's event", lambda: [each["customer_id"] for each in shop.delivered("rfm.tag.")] == ["moby"])
 
 
 def recipients(shop: ManagedShop, playbook: str) -> list[str]:
@@ -186,12 +186,12 @@ def send_campaign(shop: ManagedShop, user: Manager, name: str, victim: str) -> t
     def entries() -> list[dict]:
         return [each for each in shop.entries() if each["playbook"] not in earlier]
 
-    shop.wait("the campaign's entries", lambda: len(entries()) >= len(members - REFUSERS))
+    shop.wait_for("the campaign's entries", lambda: len(entries()) >= len(members - REFUSERS))
     entered = entries()
     assert sorted(each["customer_id"] for each in entered) == sorted(members - REFUSERS)
     playbook, wanted = entered[0]["playbook"], sorted(one["customer_id"] for one in entered if one["arm"] != "holdout")
     assert 0 < len(wanted) < len(entered)
-    shop.wait("the campaign's actions", lambda: recipients(shop, playbook) == wanted)
+    shop.wait_for("the campaign's actions", lambda: recipients(shop, playbook) == wanted)
     shop.agreed_rules()
     shop.await_cockpit()
     user.go("campaigns")
@@ -210,7 +210,7 @@ def win_back(shop: ManagedShop, users: list[Manager]) -> None:
     shop.agreed_rules()
     # Each customer enters at their own offset into the hour. Of so many, one is due every few seconds.
     shop.order({f"late{number}": 5 for number in range(1500)}, days_ago=21)
-    shop.wait("an action of each win-back", lambda: recipients(shop, "win_back") and recipients(shop, "win_back_2"))
+    shop.wait_for("an action of each win-back", lambda: recipients(shop, "win_back") and recipients(shop, "win_back_2"))
     assert shop.delivered("action.due")[-1]["with"] == {"code": HOSTILE}
 
 

@@ -26,7 +26,7 @@ class ServedInstallation(Installation):
     def halt(self, how: signal.Signals) -> None:
         """The receiver runs by itself during a repair, because some shops never repeat a webhook."""
         self.services.pop("serve").stop(how)
-        self.start("lone-receiver", "rfmd receive --config shop.yaml")
+        self.spawn("lone-receiver", "rfmd receive --config shop.yaml")
 
     def stop_receiving(self) -> None:
         if "lone-receiver" in self.services:
@@ -34,7 +34,7 @@ class ServedInstallation(Installation):
 
     def go_on(self) -> None:
         self.stop_receiving()
-        self.start("serve", "rfmd serve --config shop.yaml")
+        self.spawn("serve", "rfmd serve --config shop.yaml")
 
     def point_at(self, topics: object, keys: dict) -> None:
         """Changes where the topics and the services' files are. `keys` says so in shop.yaml."""
@@ -51,7 +51,7 @@ class ServedInstallation(Installation):
 
     def change_to_kafka(self) -> None:
         """Without a data folder, the services' files would be where only the packaged units may write."""
-        self.wait("the broker", broker.Reader(self.ports["broker"]).is_up)
+        self.wait_for("the broker", broker.Reader(self.ports["broker"]).is_up)
         keys: dict[str, dict] = {"kafka": {"bootstrap": self.address("broker")}}
         for (section, key), name in FILES.items():
             keys.setdefault(section, {})[key] = str(self.folder / f"shop-{name}")

@@ -8,7 +8,6 @@ import time
 from collections.abc import Iterator
 
 import trade
-import yaml
 from installation import Installation
 from shop import Shop
 
@@ -33,7 +32,7 @@ def strike(site: Installation, name: str, frozen_seconds: int) -> None:
     else:
         service.crash()
         service.start()
-    site.wait("the broker", site.topics.is_up)
+    site.wait_for("the broker", site.topics.is_up)
 
 
 @contextlib.contextmanager
@@ -63,9 +62,8 @@ def kill_each(site: Installation, shop: Shop) -> None:
 
 
 def start_second_daemon(site: Installation) -> None:
-    second = site.settings | {"instance": "second", "http": {"listen": site.address("second")}}
-    (site.folder / "second.yaml").write_text(yaml.safe_dump(second, sort_keys=False))
-    site.start("second", "rfmd run --config second.yaml")
+    site.write(site.settings | {"instance": "second", "http": {"listen": site.address("second")}}, "second.yaml")
+    site.spawn("second", "rfmd run --config second.yaml")
     site.settle()
 
 

@@ -13,6 +13,8 @@ import tempfile
 import time
 import traceback
 
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Harness"))
+
 import call_checks
 import crm
 import delivery_checks
@@ -26,7 +28,8 @@ import state_checks
 import trade
 import woo_story
 from audit import Audit
-from installation import KAFKA_HOME, Installation
+from installation import Installation
+from kafka_broker import KAFKA_HOME
 from kafka_installation import KafkaInstallation
 from processes import request
 from report import Report

@@ -18,7 +18,7 @@ def call(site: Installation, path: str, body: bytes | None = None, **parameters:
 
 
 def await_state(site: Installation, path: str, wanted: str) -> dict:
-    site.wait("the upload", lambda: call(site, path)["state"] not in ("reading", "sending"))
+    site.wait_for("the upload", lambda: call(site, path)["state"] not in ("reading", "sending"))
     found = call(site, path)
     if found["state"] != wanted:
         raise LookupError(f"the upload is not {wanted}: {found}")

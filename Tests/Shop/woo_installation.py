@@ -7,12 +7,11 @@ import json
 import pathlib
 import shlex
 import signal
-import struct
-import time
 
 from installation import ERP_SECRET
-from page import ROOT, sections
-from processes import request
+from page import sections
+from preload import Clock
+from processes import ROOT, Service, request
 from report import Report
 from served_installation import ServedInstallation
 from woo_ledger import at
@@ -21,7 +20,7 @@ STRIPE_SECRET = "whsec_hush-stripe-endpoint"
 
 
 class WooInstallation(ServedInstallation):
-    config = "rfmd.yaml"
+    config_name = "rfmd.yaml"
 
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         super().__init__(folder, binary, report)
@@ -29,22 +28,20 @@ class WooInstallation(ServedInstallation):
         # The page's commands that the story has not run yet.
         self.commands = [
             line for blocks in steps for language, text in blocks if language == "sh" for line in text.splitlines()]
-        self.run(f"clang -shared -fPIC -Wall -Werror -o clock.so {shlex.quote(str(ROOT))}/Tests/Shop/clock.c")
-        (folder / "clock").touch()
+        self.clock = Clock(folder)
         self.set_clock("06:00")
-        self.environment |= {"LD_PRELOAD": str(folder / "clock.so"), "SHOP_CLOCK": str(folder / "clock")}
+        self.environment |= self.clock.environment
 
     def set_clock(self, time_of_day: str) -> None:
-        self.time_of_day, self.offset = time_of_day, at(time_of_day) - int(time.time())
-        with open(self.folder / "clock", "r+b") as file:
-            file.write(struct.pack("q", self.offset))
+        self.time_of_day = time_of_day
+        self.clock.set(at(time_of_day))
 
     def now(self) -> int:
-        return int(time.time()) + self.offset
+        return int(self.clock.now())
 
-    def start(self, name: str, command: str) -> None:
+    def spawn(self, name: str, command: str) -> Service:
         """The database needs no clock, and may run as a user who cannot read the story's."""
-        super().start(name, f"env -u LD_PRELOAD {command}" if name == "database" else command)
+        return super().spawn(name, f"env -u LD_PRELOAD {command}" if name == "database" else command)
 
     def next_command(self, beginning: str) -> str:
         if not self.commands[0].startswith(beginning):
@@ -60,17 +57,17 @@ class WooInstallation(ServedInstallation):
         self.open()
         for name, secret in {"stripe.secret": STRIPE_SECRET, "crm.secret": ERP_SECRET, "bi.url": self.database}.items():
             (self.folder / name).write_text(f"{secret}\n")
-        command, file = self.next_command("rfmd serve"), self.folder / self.config
-        self.start("serve", f"unshare --map-root-user --net sh -c {shlex.quote(f'ip link set lo up; exec {command}')}")
-        self.wait("the configuration", lambda: "Wrote" in (self.folder / "serve.out").read_text())
+        command = self.next_command("rfmd serve")
+        self.spawn("serve", f"unshare --map-root-user --net sh -c {shlex.quote(f'ip link set lo up; exec {command}')}")
+        self.wait_for("the configuration", lambda: "Wrote" in self.services["serve"].log)
         self.stop("daemon")
-        text = file.read_text().replace("127.0.0.1:9469", self.address("daemon"))
-        file.write_text(
+        text = self.config.read_text().replace("127.0.0.1:9469", self.address("daemon"))
+        self.config.write_text(
             text.replace("127.0.0.1:9470", self.address("cockpit"))
             + f'deliver: {{ listen: "{self.address("sender")}" }}\n'
             + f'receive: {{ listen: "{self.address("webhooks")}", monitor: "{self.address("receiver")}" }}\n')
-        self.start("serve", command)
-        self.wait("the daemon", lambda: request(self.ports["daemon"], "/readyz")[0] == 200)
+        self.spawn("serve", command)
+        self.await_readiness("daemon")
 
     def pass_time(self, time_of_day: str, step: str, how: signal.Signals = signal.SIGTERM) -> None:
         self.report.begin(f"{time_of_day} {step}")
