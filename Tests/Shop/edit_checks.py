@@ -26,8 +26,6 @@ HOLDOUT = 0.25
 # The form makes this campaign, which has a discount code for each variant.
 WITH_VARIANTS, CODES = "sale_3", {"A": "TEN", "B": "FREE_SHIPPING"}
 AUTHOR = "token:li"
-# Two edits and their undos, the tag, and the campaigns.
-REVISIONS = 5 + len(CAMPAIGNS)
 
 
 def spenders(ledger: Ledger, pounds: int) -> list[Person]:
@@ -58,9 +56,10 @@ def publish(site: Installation, **draft: object) -> None:
 
 def allow_edits(site: Installation) -> None:
     site.report.begin("Edit in the cockpit")
-    site.configure({"cockpit": site.settings["cockpit"] | {"editing": True}})
-    site.restart("daemon", "sender", "cockpit")
-    site.settle()
+    if not site.settings["cockpit"].get("editing"):
+        site.configure({"cockpit": site.settings["cockpit"] | {"editing": True}})
+        site.restart("daemon", "sender", "cockpit")
+        site.settle()
     site.run("rfmd cockpit token create li --role manager --config shop.yaml > li.token")
 
 
@@ -84,11 +83,14 @@ def undo_mistake(site: Installation, shop: Shop, audit: Audit) -> None:
     publish(site, undo=2)
     audit.only(purchases)
     publish(site, undo=1)
+    # These are the two edits and their undos.
+    shop.ledger.revisions += 4
 
 
-def save_segment(site: Installation) -> None:
+def save_segment(site: Installation, shop: Shop) -> None:
     post(site, "/v1/segments", {}, name=NAME, where=RULE)
     publish(site, changes=[{"kind": "tag", "name": TAG, "definition": {"name": TAG, "when": RULE}}])
+    shop.ledger.revisions += 1
 
 
 def note_campaigns(ledger: Ledger, cap: int) -> dict[str, list[Person]]:
@@ -124,6 +126,7 @@ def send_campaigns(site: Installation, shop: Shop, audit: Audit) -> None:
                 "holdout": f"{HOLDOUT:.0%}", "arms": [{"name": arm, "with": {"code": CODES[arm]}} for arm in CODES]}}])
         else:
             post(site, "/v1/campaigns", {}, name=name, where=rule, holdout=HOLDOUT, to="klaviyo")
+    shop.ledger.revisions += len(CAMPAIGNS)
     outcomes = note_campaigns(shop.ledger, site.settings["contact"]["at_most"]["times"])
     site.report.note(", ".join(f"{len(people)} {outcome}" for outcome, people in outcomes.items()))
     site.report.add("campaigns", [f"nobody is {outcome}" for outcome, people in outcomes.items() if not people])
@@ -156,7 +159,7 @@ def edits(site: Installation, ledger: Ledger) -> Iterator[str]:
     if segments != [(NAME, RULE)]:
         yield f"the segments are {segments}"
     history = [(each["revision"], each["author"]) for each in json.loads(site.cockpit("/v1/edits"))["history"]]
-    if history != [(number, AUTHOR) for number in range(REVISIONS, 0, -1)]:
+    if history != [(number, AUTHOR) for number in range(ledger.revisions, 0, -1)]:
         yield f"the revisions are {history}"
     wanted = {each.id for each in spenders(ledger, POUNDS)}
     found = {name for name, row in customers(site).items() if TAG in row["tags"]}

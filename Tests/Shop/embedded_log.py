@@ -71,8 +71,10 @@ class Reader:
         if not ranges:
             return []
         if self.known.get(topic, [None])[0] != ranges:
+            # Loading the shop's own configuration would take several times as long as the reading.
+            self.site.write({"data": str(self.site.data), "inputs": [{"topic": "unused"}]}, "reader.yaml")
             lines = subprocess.run(
-                ["./rfmd", "topic", "read", topic, "--envelope", "--config", self.site.config],
+                ["./rfmd", "topic", "read", topic, "--envelope", "--config", "reader.yaml"],
                 cwd=self.site.folder, capture_output=True, timeout=TIMEOUT)
             if lines.returncode:
                 raise LookupError(lines.stderr.decode())

@@ -3,6 +3,8 @@
 A subclass decides where the topics are, and which processes run the services."""
 
 import abc
+import copy
+import functools
 import json
 import os
 import pathlib
@@ -40,6 +42,8 @@ log.retention.ms=604800000
 offsets.topic.num.partitions=2
 transaction.state.log.num.partitions=2
 """
+# Every look at the cockpit needs the configuration, and parsing it takes longer than the request.
+parsed = functools.cache(yaml.safe_load)
 
 
 class Installation(Host, abc.ABC):
@@ -57,8 +61,8 @@ class Installation(Host, abc.ABC):
         self.page = Page({
             "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
             "postgresql://rfmd@localhost/bi": self.database, "/srv/shop": str(folder)}, with_kafka=not is_served)
-        # Overrides of the `snapshots` section.
-        self.snapshots: dict[str, str] = {}
+        # For each section, the keys that the story sets from the beginning.
+        self.overrides: dict[str, dict] = {}
         self.partitions = 3
         # The seconds from the start of a scene to its cue, for each attempt.
         self.scene_leads = [10, 30, 90, 270]
@@ -142,7 +146,7 @@ class Installation(Host, abc.ABC):
 
     @property
     def settings(self) -> dict:
-        return yaml.safe_load(self.config.read_text()) if self.config.exists() else {}
+        return copy.deepcopy(parsed(self.config.read_text())) if self.config.exists() else {}
 
     @property
     def data(self) -> pathlib.Path:
@@ -165,7 +169,9 @@ class Installation(Host, abc.ABC):
         if "contact" in settings:
             # A slow intake would postpone a scene's actions by an hour. The second form tests this waiting.
             settings["contact"]["wait_for_orders"] = False
-        settings.setdefault("snapshots", {}).update(self.snapshots)
+        settings.setdefault("snapshots", {})
+        for section, overrides in self.overrides.items():
+            settings.setdefault(section, {}).update(overrides)
         if "destinations" in keys:
             settings["destinations"][0]["url"] = f"http://{self.address('klaviyo')}"
             settings["destinations"].append({

@@ -80,6 +80,8 @@ class Ledger:
         # The type, the customer id and the address of each message that the CRM must get, once.
         self.crm_messages: set[tuple[str, str, str]] = set()
         self.lost_after_days = 90
+        # The number of edits and undos that the manager has made.
+        self.revisions = 0
         # The orders whose refund rfmd reads before the history is imported.
         self.early_refunds: set[int] = set()
 

@@ -52,13 +52,15 @@ def trading(shop: Shop, orders: int, every: float) -> Iterator[None]:
         thread.result()
 
 
-def kill_each(site: Installation, shop: Shop) -> None:
+def kill_each(site: Installation, shop: Shop, once_each: bool) -> None:
+    """Under `rfmd serve`, one process is killed for each of its services, unless `once_each` is set."""
     site.report.begin("Kill every service")
+    victims = [process for name in SERVICES for process in site.processes(name)]
     trade.merges_and_erasures(shop)
     with trading(shop, orders=1, every=0.03):
-        for name in SERVICES:
+        for name in dict.fromkeys(victims) if once_each else victims:
             time.sleep(1)
-            strike(site, *site.processes(name), 0)
+            strike(site, name, 0)
 
 
 def start_second_daemon(site: Installation) -> None:

@@ -147,24 +147,29 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     audit = Audit(site, shop.ledger, options.patience)
     if not options.long:
         # Erasure trims the events behind the snapshots, and even a short run must import after that.
-        site.snapshots = {"every": "15s"}
+        site.overrides["snapshots"] = {"every": "15s"}
+    if options.brief:
+        # This saves a restart.
+        site.overrides["cockpit"] = {"editing": True}
     site.open()
     go_live(site, shop, audit, size)
     edit_checks.allow_edits(site)
-    edit_checks.undo_mistake(site, shop, audit)
-    edit_checks.save_segment(site)
+    if not options.brief:
+        edit_checks.undo_mistake(site, shop, audit)
+    edit_checks.save_segment(site, shop)
     # The first group merges and is erased now, and the second after the backup.
     first, second = (call_checks.call(site, shop, audit) for _ in range(2))
     first.merge_and_erase(shop)
     audit.checks += [edit_checks.edits, edit_checks.offers, call_checks.notes]
-    crm.withdraw(site, shop, audit)
-    crm.rename(site, shop, audit)
-    audit.checks.append(crm.crm_messages)
+    if not options.brief:
+        crm.withdraw(site, shop, audit)
+        crm.rename(site, shop, audit)
+        audit.checks.append(crm.crm_messages)
     edit_checks.send_campaigns(site, shop, audit)
     if options.long:
         storm(site, shop)
     else:
-        kill_each(site, shop)
+        kill_each(site, shop, once_each=options.brief)
     audit()
     if options.brief:
         disasters.back_up_and_trade_on(site, shop, audit, second)
