@@ -129,6 +129,17 @@ def own_calm_views_share_the_status(place: Place) -> None:
         expect(count == 1, f"the status was loaded {count} times")
 
 
+# A page that has its new view ready asks again and again whether a control is still pressed.
+NOTE_THE_WAIT_FOR_A_RELEASE = """() => {
+  const find = document.querySelector.bind(document);
+  let asked = 0;
+  document.querySelector = selector => {
+    if (selector.includes(':active')) window.awaitsRelease = ++asked > 1;
+    return find(selector);
+  };
+}"""
+
+
 def own_calm_refresh_waits_for_a_click(place: Place) -> None:
     """The view is refreshed when an edit takes effect. That may be between the press and the release of a button."""
     with Visit(place) as visit:
@@ -136,9 +147,10 @@ def own_calm_refresh_waits_for_a_click(place: Place) -> None:
         page.locator("main .menu > summary").first.hover()
         page.evaluate("document.querySelector('main h1').dataset.old = ''")
         page.mouse.down()
+        page.evaluate(NOTE_THE_WAIT_FOR_A_RELEASE)
         with page.expect_response(lambda response: "/v1/customers" in response.url):
             page.evaluate("dispatchEvent(new Event('renew'))")
-        page.wait_for_timeout(500)
+        page.wait_for_function("() => window.awaitsRelease || !document.querySelector('main h1[data-old]')")
         page.mouse.up()
         page.wait_for_selector("main h1:not([data-old])")
         expect(page.locator("main .menu[open]").count() == 1, "the click was lost")

@@ -51,7 +51,8 @@ def see_the_way_back_to_a_place_in_a_list(place: Place) -> None:
     with Visit(place, width=390) as visit:
         visit.open("customers", "main tbody")
         visit.page.locator("tbody .person").last.scroll_into_view_if_needed()
-        visit.page.wait_for_timeout(50)
+        # The page hears of the scrolling before the next frame.
+        visit.page.evaluate("() => new Promise(done => requestAnimationFrame(() => done()))")
         before = int(visit.page.evaluate("scrollY"))
         visit.page.locator("tbody .person").last.click()
         visit.page.wait_for_selector(".facts")

@@ -13,6 +13,23 @@ AXE = (pathlib.Path(str(axe_playwright_python.__file__)).parent / "axe.min.js").
 ONE_DIALOG = """new MutationObserver(() => document.querySelectorAll('dialog').length > 1 && console.error('two dialogs'))
   .observe(document, { childList: true, subtree: true })"""
 
+# Counts the page's requests whose responses have not arrived in full.
+COUNT_REQUESTS = """() => {
+  if ('openRequests' in window) return;
+  const send = window.fetch;
+  window.openRequests = 0;
+  window.fetch = async (...request) => {
+    window.openRequests += 1;
+    try {
+      const response = await send(...request);
+      await response.clone().arrayBuffer();
+      return response;
+    } finally {
+      window.openRequests -= 1;
+    }
+  };
+}"""
+
 
 class Place(typing.NamedTuple):
     """Where the page is: the browser, the link that opens it, somebody who is a customer there, and where pictures go."""
@@ -124,9 +141,10 @@ class Visit:
 
     def later(self, seconds: int) -> None:
         """Lets so much time pass by the page's clock, and the answers to what it asks meanwhile come."""
+        self.page.evaluate(COUNT_REQUESTS)
         for _ in range(seconds // 10):
             self.page.clock.run_for(10_500)
-            self.page.wait_for_timeout(100)
+            self.page.wait_for_function("() => window.openRequests === 0")
 
     def text(self, selector: str = "main") -> str:
         """What stands there."""

@@ -10,9 +10,14 @@ import pathlib
 import re
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 import unittest
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Harness"))
+
+from preload import Clock
 
 BINARY = os.environ["RFMD_BINARY"]
 SECRET = "private-secret-0123456789"
@@ -31,6 +36,7 @@ class Fixture(unittest.TestCase):
         self.config, self.secret, self.log = (self.folder / name for name in ("rfmd.yaml", "secret", "log"))
         self.secret.touch(0o600)
         self.secret.write_text(SECRET)
+        self.clock = Clock(self.folder)
 
     def start_broker(self):
         host = ctypes.c_void_p(kafka.rd_kafka_new(0, None, None, 0))
@@ -43,8 +49,9 @@ class Fixture(unittest.TestCase):
 
     def start(self):
         command = ["setpriv", "--pdeathsig", "KILL", BINARY, "receive", "--config", self.config]
+        environment = os.environ | self.clock.environment
         with self.log.open("w") as log:
-            self.process = self.enterContext(subprocess.Popen(command, stdout=log, stderr=log))
+            self.process = self.enterContext(subprocess.Popen(command, env=environment, stdout=log, stderr=log))
         self.addCleanup(self.process.kill)
         self.until(lambda: "code=ready" in self.log.read_text())
         self.port, self.monitor = map(int, re.findall(r"http://127.0.0.1:(\d+)", self.log.read_text())[:2])

@@ -60,6 +60,7 @@ receive:
             for client in dripping:
                 with contextlib.suppress(ConnectionError):
                     client.send(b"x")
+            self.clock.skip(1)
             return self.count("too_slow") == 2
 
         self.until(drip)

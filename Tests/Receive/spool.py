@@ -61,7 +61,7 @@ receive:
         self.assertEqual([self.post(body=body) for body in orders[:20]] + [self.click()], [200] * 21)
         self.kill()
         # The first webhook is now late enough to carry the time of its arrival.
-        time.sleep(2)
+        self.clock.skip(3)
         restarted = time.time()
         self.start()
         self.assertEqual([self.post(body=body) for body in orders[20:30]], [200] * 10)

@@ -3,7 +3,6 @@
 import os
 import random
 import time
-from typing import BinaryIO
 
 from ledger import Destination
 from served_shop import WELCOME, Shop, expect, expect_words
@@ -79,7 +78,7 @@ def test_a_cut_during_a_scrub_loses_nothing(shop: Shop) -> None:
             shop.await_acknowledgements(10)
             trace.seek(0, os.SEEK_END)
             # SQLite quotes the name of a table that it has renamed.
-            shop.wait_for("a scrub", lambda trace=trace: appears(b'CREATE TABLE "old_batches"', trace))
+            shop.wait_for("a scrub", lambda trace=trace: b'CREATE TABLE "old_batches"' in trace.read(), every=0.002)
             time.sleep(chance.uniform(0, 0.05))
             shop.kill()
         shop.disk.catch_up()
@@ -87,16 +86,6 @@ def test_a_cut_during_a_scrub_loses_nothing(shop: Shop) -> None:
         shop.launch()
         await_start(shop)
     shop.check_totals()
-
-
-def appears(text: bytes, trace: BinaryIO) -> bool:
-    """Watches the end of the trace closely for a few seconds."""
-    end = time.monotonic() + 5
-    while time.monotonic() < end:
-        if text in trace.read():
-            return True
-        time.sleep(0.002)
-    return False
 
 
 def test_a_cut_during_the_first_start_needs_no_repair(shop: Shop) -> None:
@@ -107,9 +96,8 @@ def test_a_cut_during_the_first_start_needs_no_repair(shop: Shop) -> None:
     for _ in range(2 * CUTS):
         shop.launch()
         goal = chance.randrange(150_000)
-        while shop.disk.trace.stat().st_size <= goal and WELCOME not in shop.log:
-            shop.service.require_running()
-            time.sleep(0.002)
+        shop.wait_for(
+            "the start", lambda goal=goal: shop.disk.trace.stat().st_size > goal or WELCOME in shop.log, every=0.002)
         shop.kill()
         assert "code=fatal_error" not in shop.log, f"rfmd refuses to start with the seed {SEED}"
         shop.disk.catch_up()

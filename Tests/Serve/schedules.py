@@ -1,7 +1,6 @@
-"""What `rfmd serve` does by itself in time. Each scenario mostly waits, for up to a minute."""
+"""What `rfmd serve` does by itself in time. The scenarios skip the time in which it only waits."""
 
 import pathlib
-import time
 
 from ledger import now
 from served_shop import Shop, expect, expect_words
@@ -11,9 +10,10 @@ ID, EMAIL = "person-7f3a9c51e2", "erika.mustermann@example.org"
 
 def test_an_overdue_backup_is_made_after_the_start(shop: Shop) -> None:
     backups = shop.folder / "backups"
+    shop.use_clock()
     shop.start(backup={"folder": str(backups)})
     shop.check()
-    shop.await_log("code=job_done job=backup")
+    shop.fast_forward("the backup", lambda: "code=job_done job=backup" in shop.log)
     (backup,) = backups.glob("*.rfmbackup")
     shop.rfmd(f"backup --verify {backup}")
     expect(shop.rfmd(f"query --count --state {backup}").split()[0], str(len(shop.ledger.totals())))
@@ -33,10 +33,14 @@ def files_naming_the_person(folder: pathlib.Path) -> list[str]:
 def erase_in_time(shop: Shop) -> None:
     expect(shop.post({"type": "erase", "event_id": "e3", "customer_id": ID, "occurred_at": now()}), 200)
     # The shop is now quiet, so no new record overwrites the old ones by chance.
-    deadline = time.monotonic() + 60
-    while files := files_naming_the_person(shop.data):
-        assert time.monotonic() < deadline, f"these files still name the person: {files}"
-        time.sleep(1)
+    deadline = shop.clock.now() + 60
+
+    def is_erased() -> bool:
+        files = files_naming_the_person(shop.data)
+        assert not files or shop.clock.now() < deadline, f"these files still name the person: {files}"
+        return not files
+
+    shop.fast_forward("the erasure", is_erased)
     shop.rfmd(f"erase --verify {ID}")
     shop.check_totals()
     shop.stop()
@@ -44,6 +48,7 @@ def erase_in_time(shop: Shop) -> None:
 
 
 def test_an_erased_person_leaves_every_file_in_time(shop: Shop) -> None:
+    shop.use_clock()
     shop.start(
         erasure={"within": "1m"}, snapshots={"every": "1s"}, outputs={"profiles": True},
         attributes={"email": "contact"})
@@ -61,6 +66,7 @@ def test_an_erased_person_leaves_every_file_in_time(shop: Shop) -> None:
 
 def test_erasure_reaches_the_topics_that_are_no_longer_in_use(shop: Shop) -> None:
     """The profiles are renamed and then turned off, and the person's input is removed."""
+    shop.use_clock()
     old_route = shop.route | {"path": "/old", "topic": "old"}
     inputs, receive = shop.settings["inputs"], shop.settings["receive"]
     for topic in "first.profiles", "rfm.profiles":

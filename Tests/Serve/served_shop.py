@@ -10,12 +10,12 @@ import shlex
 import tempfile
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 from disk import Disk
 from host import Host, query_log
 from ledger import LADDER, ORDERS_PER_CUSTOMER, Destination, Ledger, Order
-from preload import build_library
+from preload import Clock, build_library
 from processes import Service, request
 
 RFMD = os.path.abspath(os.environ["RFMD_BINARY"])
@@ -61,6 +61,10 @@ class Shop(Host):
     def use_faulty_disk(self) -> None:
         self.environment |= self.disk.environment | {"LD_PRELOAD": build_library("Tests/Serve/disk.c", self.folder)}
 
+    def use_clock(self) -> None:
+        self.clock = Clock(self.folder)
+        self.environment |= self.clock.environment
+
     # The process
 
     def launch(self, arguments: str = "") -> None:
@@ -82,6 +86,16 @@ class Shop(Host):
     def log(self) -> str:
         """What rfmd has printed since its latest start."""
         return self.service.log if self.service else ""
+
+    def fast_forward(self, what: str, condition: Callable[[], object]) -> None:
+        """Waits for something that takes rfmd's time. Only idle time is skipped, so a slow machine misses nothing."""
+
+        def is_met() -> object:
+            if not (result := condition()) and self.service.is_idle():
+                self.clock.skip(1)
+            return result
+
+        self.wait_for(what, is_met, every=0.1)
 
     def await_log(self, phrase: str) -> None:
         self.wait_for(f"{phrase!r} in the log", lambda: phrase in self.log)

@@ -7,7 +7,6 @@ import signal
 import socket
 import sqlite3
 import threading
-import time
 from contextlib import closing
 
 from ledger import Destination
@@ -27,16 +26,24 @@ def start_without(shop: Shop, service: str, reason: str) -> None:
     assert not re.search("cannot reach|shard|broker", status), status
 
 
+def await_retry(shop: Shop) -> None:
+    """A service that has failed starts again after five seconds or more."""
+    shop.fast_forward("the next attempt", lambda: shop.readiness()[0] == 200)
+    shop.await_ready()
+
+
 def test_the_cockpit_starts_once_its_port_is_free(shop: Shop) -> None:
+    shop.use_clock()
     with socket.create_server(("127.0.0.1", shop.ports["cockpit"])):
         start_without(shop, "cockpit", "Address already in use")
         shop.sell(5)
         shop.wait_for("the events", lambda: shop.crm.moves() == shop.ledger.moves())
-    shop.await_ready()
+    await_retry(shop)
     shop.check()
 
 
 def test_the_daemon_starts_once_its_port_is_free(shop: Shop) -> None:
+    shop.use_clock()
     # Unlike a listening socket, this one refuses the connections of `rfmd status` at once.
     with socket.socket() as squatter:
         squatter.bind(("127.0.0.1", 0))
@@ -49,7 +56,7 @@ def test_the_daemon_starts_once_its_port_is_free(shop: Shop) -> None:
         expect_words(shop.rfmd("status", status=1), "http.listen", "Address already in use")
         # This frees the port for rfmd, and still keeps it from other tests.
         squatter.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        shop.await_ready()
+        await_retry(shop)
     shop.check()
     assert "Address already in use" not in shop.rfmd("status")
 
@@ -128,11 +135,16 @@ def test_a_reload_reaches_every_service(shop: Shop) -> None:
     expect(shop.post({}), 404)
     shop.configure(receive=receive | {"routes": []})
     expect_words(shop.rfmd("reload", status=None), "currency")
-    # The main loop, which would stop the receiver, runs once a second.
-    time.sleep(2)
+    # The main loop would stop the receiver before it takes the next reload, and start it again for the one after.
+    starts = shop.log.count("the receiver is ready")
+    expect_words(shop.rfmd("reload", status=None), "currency")
     expect(shop.post({}), 404)
+    shop.configure(receive=receive | {"routes": [shop.route | {"path": "/new"}]}, money={"currency": "EUR"})
+    shop.rfmd("reload")
+    expect((shop.post({}), shop.log.count("the receiver is ready")), (404, starts))
+    assert starts, "the log does not show when the receiver starts"
 
-    shop.configure(receive=receive | {"routes": []}, money={"currency": "EUR"})
+    shop.configure(receive=receive | {"routes": []})
     shop.rfmd("reload")
     shop.wait_for("the receiver to stop", lambda: shop.post({}) == 0)
     shop.await_ready()
@@ -151,13 +163,14 @@ def test_systemd_hears_of_the_whole_process(shop: Shop) -> None:
 
     threading.Thread(target=listen, daemon=True).start()
     shop.environment |= {"NOTIFY_SOCKET": str(shop.folder / "notify"), "WATCHDOG_USEC": "30000000"}
+    shop.use_clock()
     with socket.create_server(("127.0.0.1", shop.ports["sender"])):
         shop.configure()
         shop.launch()
         shop.wait_for("READY", lambda: "READY=1" in heard)
         expect(shop.send(), 200)
         shop.wait_for("the reason", lambda: re.search("the sender is not running: .*already in use", status()))
-    shop.wait_for("a good status", lambda: "not running" not in status() and "1 customer" in status())
+    shop.fast_forward("a good status", lambda: "not running" not in status() and "1 customer" in status())
     count = heard.count("WATCHDOG=1")
     shop.wait_for("the watchdog", lambda: heard.count("WATCHDOG=1") >= count + 2)
     # A service that fails or starts again is not the process.

@@ -5,7 +5,6 @@ import re
 from collections.abc import Callable
 
 from host import query_log
-from preload import Clock
 from served_shop import Shop, expect_words
 from silence import instant
 
@@ -16,14 +15,14 @@ EVENT_TOPICS = "topic GLOB 'rfm.*-changes' OR topic IN " + str(
 
 class Till:
     def __init__(self, shop: Shop, **settings: object) -> None:
-        self.shop, self.batches, self.clock = shop, {}, Clock(shop.folder)
-        shop.environment |= self.clock.environment
+        self.shop, self.batches = shop, {}
+        shop.use_clock()
         shop.configure(partitions=3, destinations=[], **settings)
 
     def go_to(self, seconds: int) -> None:
         if self.shop.service and self.shop.service.process.poll() is None:
             self.shop.stop()
-        self.clock.set(seconds)
+        self.shop.clock.set(seconds)
         self.start()
 
     def start(self) -> None:

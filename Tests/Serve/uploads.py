@@ -7,10 +7,10 @@ import pathlib
 import re
 import signal
 import sqlite3
-import time
 from contextlib import closing
 
 from disk import UNLIMITED
+from host import query_log
 from processes import request, wait_for
 from served_shop import Shop, expect, expect_words
 from uploader import Uploader, start_with_uploads
@@ -307,9 +307,7 @@ def test_an_upload_that_broke_off_is_completed_by_repeating_it(shop: Shop) -> No
     upload = mei.confirm(mei.read(mei.store(files)))
     pid = await_import(shop)
     # The import is killed as soon as its first records are in the log.
-    with closing(sqlite3.connect(f"file:{shop.data}/log.db?mode=ro", uri=True)) as log:
-        while is_running(pid) and not log.execute(REQUESTS_END).fetchone()[0]:
-            time.sleep(0.02)
+    shop.wait_for("a record", lambda: not is_running(pid) or query_log(shop.data, REQUESTS_END)[0][0], every=0.02)
     os.kill(pid, signal.SIGKILL)
     expect(mei.wait(upload)["problem"]["code"], "incomplete")
     expect(stored_names(shop), [])

@@ -14,6 +14,8 @@ class Shop:
     def __init__(self, webhooks: Webhooks, chance: random.Random) -> None:
         self.ledger, self.webhooks, self.chance = Ledger(), webhooks, chance
         self.numbers, self.order_numbers = itertools.count(7_400_000_000_000), itertools.count(5_800_000_001_001)
+        # The latest time in a webhook. A change that follows another within a second is dated ahead.
+        self.postdated_until = 0.0
 
     def add_history(self, history: History) -> None:
         """Adds a customer whom only the exports report."""
@@ -77,6 +79,7 @@ class Shop:
         person.story.append(f"order became {status}")
         before = shopify.order(person, order)
         order.status, order.updated = status, max(int(time.time()), order.updated + 1)
+        self.postdated_until = max(self.postdated_until, order.updated)
         order.refunded = {"refunded": order.total, "partially_refunded": order.total // 3}.get(status, 0)
         if self.ledger.may_contact(person) and min((each.days_ago for each in person.sales()), default=0) >= 60:
             self.ledger.possible_mails.add(("win_back", person.email))
@@ -122,7 +125,9 @@ class Shop:
         person.subscribed_in_shopify = True
         self.ledger.refused_addresses.remove(person.email)
         # Shopify's times are whole seconds, and the grant must be later than the refusal.
-        self.webhooks.shopify("customers_email_marketing_consent/update", shopify.consent(person, time.time() + 1))
+        granted = time.time() + 1
+        self.postdated_until = max(self.postdated_until, granted)
+        self.webhooks.shopify("customers_email_marketing_consent/update", shopify.consent(person, granted))
 
     def unsubscribe(self, person: Person) -> None:
         self.note_refusal(person, "unsubscribed")

@@ -41,13 +41,17 @@ from webhooks import Webhooks
 from woo_installation import WooInstallation
 
 
+def await_second_after(site: Installation, seconds: float) -> None:
+    site.wait_for("the next second", lambda: int(time.time()) > seconds, every=0.05)
+
+
 def export(site: Installation, shop: Shop) -> None:
     """The files still have the erased people, who must not come back."""
-    # An update can be dated a second or two ahead, and the export must be later.
-    time.sleep(2)
+    # Shopify's times are whole seconds. The export must be later than every change so far, and earlier than the next.
+    await_second_after(site, max(time.time(), shop.postdated_until))
     shopify.export(shop.ledger.people + shop.ledger.erased, site.folder)
-    site.environment["EXPORTED"] = shopify.stamp(time.time())
-    time.sleep(1)
+    site.environment["EXPORTED"] = shopify.stamp(exported := time.time())
+    await_second_after(site, exported)
 
 
 def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
