@@ -155,6 +155,8 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     if options.brief:
         # This saves a restart.
         site.overrides["cockpit"] = {"editing": True}
+        # Two shards are enough for a merge to cross from one to another.
+        site.partitions = 2
     site.open()
     go_live(site, shop, audit, size)
     edit_checks.allow_edits(site)
