@@ -80,7 +80,7 @@ let package = Package(
 
         // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
         library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised),
-        library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "Model", "Worker"]),
+        library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "CThread", "Model", "Worker"]),
         library("Runtime/LocalLog", ["Model", "Worker", "Disk", "SQLite"], optimised),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker", "Disk"]),
 
@@ -111,7 +111,7 @@ let package = Package(
         library("Support/Disk", []),
         library("Support/SQLite", ["CSQLite"]),
         library("Support/Telemetry", ["CSystemd", "Model"]),
-        library("Support/HTTPServer", ["CMicroHTTPD"]),
+        library("Support/HTTPServer", ["CMicroHTTPD", "CThread"]),
         library("Support/HTTPClient", ["CCurl", "Model"]),
 
         // App: the configuration, the commands and the executable.
@@ -135,9 +135,10 @@ let package = Package(
         library(
             "App/Daemon",
             [
-                "CMemory", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "LocalLog",
-                "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History", "Reporting", "Cockpit",
-                "Settings", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Backup", "Disk",
+                "CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport",
+                "LocalLog", "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History",
+                "Reporting", "Cockpit", "Settings", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Backup",
+                "Disk",
             ]),
         library(
             "App/Commands",
@@ -182,7 +183,7 @@ let package = Package(
         debianLibrary("CSodium", pkgConfig: "libsodium", package: "libsodium-dev"),
         .systemLibrary(name: "CGetopt", path: "Sources/C/CGetopt"),
         .systemLibrary(name: "CMemory", path: "Sources/C/CMemory"),
-        .systemLibrary(name: "CThread", path: "Sources/C/CThread"),
+        .target(name: "CThread", path: "Sources/C/CThread", cSettings: [.unsafeFlags(strictC)]),
         .target(name: "CAssets", path: "Sources/C/CAssets", cSettings: [.unsafeFlags(strictC + ["-std=c23"])]),
         .target(name: "CFiber", path: "Sources/C/CFiber", cSettings: [.unsafeFlags(strictC)]),
         .target(

@@ -46,7 +46,8 @@ import Testing
     /// systemd unit's environment.
     @Test(arguments: ["", "SWIFT_BACKTRACE=enable=no"]) func aCrashPrintsNoStackTrace(environment: String) throws {
         let crash = try shell(
-            "ulimit -v 200000; \(environment) RFMD bench engine --customers 10000000 --events 10; echo $? >&2")
+            "ulimit -c 0; ulimit -v 200000; \(environment) RFMD bench engine --customers 10000000 --events 10; echo $? >&2"
+        )
         let lines = crash.errorText.split(separator: "\n")
         #expect(
             lines.contains(

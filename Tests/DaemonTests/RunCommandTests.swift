@@ -78,10 +78,36 @@ import Testing
         #expect(output.contains("code=stopping_before_start") && output.contains("code=stopped\n"))
     }
 
+    private func startWithoutCoreFile(_ configuration: String, environment: [String: String] = [:]) throws
+        -> RunningProcess
+    {
+        try start(
+            ["--core=0", try Repository.binary(), "run", "--config", configuration], of: "/usr/bin/prlimit",
+            environment: environment)
+    }
+
+    private static let overflow = PreloadLibrary("Tests/DaemonTests/Preload/overflow.c")
+
+    /// The threads are the main one, one that rfmd starts, one of librdkafka, and one of libmicrohttpd.
+    @Test(arguments: ["rfmd", "question", "rdk:main", "MHD"]) func aStackOverflowIsReported(thread: String) throws {
+        let port = try reservePort()
+        let path = try folder.write(
+            try String(contentsOfFile: configuration("127.0.0.1:1"), encoding: .utf8)
+                + "http: { listen: \"127.0.0.1:\(port)\" }\n", to: "rfmd.yaml")
+        let running = try startWithoutCoreFile(
+            path, environment: ["LD_PRELOAD": try Self.overflow.path(), "OVERFLOW_THREAD": thread])
+        try wait(for: "the crash", context: (try? running.output()) ?? "") {
+            _ = try Command.run("curl", ["--noproxy", "*", "http://127.0.0.1:\(port)/livez"])
+            return !running.child.process.isRunning
+        }
+        #expect(try running.child.waitForExit() == -SIGSEGV)
+        #expect(try running.output().contains("rfmd: crashed because of a bug"))
+    }
+
     /// systemd's watchdog sends SIGABRT from outside, so no faulting instruction raises the signal again after the
     /// handler returns.
     @Test func externalAbortSignalTerminatesTheDaemon() throws {
-        let running = try start(["run", "--config", try configuration("127.0.0.1:1")])
+        let running = try startWithoutCoreFile(try configuration("127.0.0.1:1"))
         try running.await("code=brokers_unreachable")
         running.child.signal(SIGABRT)
         try wait(for: "the process to exit") { !running.child.process.isRunning }
@@ -154,10 +180,9 @@ import Testing
             of: "/bin/sh")
         try running.await("code=brokers_unreachable")
         running.child.signal(SIGHUP)
-        // rfmd checks for signals ten times a second.
-        usleep(500_000)
+        // Each response takes one look at the signals, so rfmd has acted on the first signal before the second response.
+        for _ in 1...2 { try expectResponse(toReloadOf: String(running.child.pid)) }
         #expect(running.child.process.isRunning)
-        try expectResponse(toReloadOf: String(running.child.pid))
         #expect(try running.stop() == 0)
     }
 

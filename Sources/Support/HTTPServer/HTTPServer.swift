@@ -1,5 +1,6 @@
 // An HTTP server built on libmicrohttpd, which handles requests on its own threads.
 import CMicroHTTPD
+import CThread
 import Glibc
 
 package final class HTTPServer: Sendable {
@@ -94,6 +95,8 @@ package final class HTTPServer: Sendable {
         guard let pointer, let connection, let url, let method, let version, let size, let requestState else {
             return .NO
         }
+        // libmicrohttpd has no callback for the start of its threads.
+        rfmd_report_thread_faults()
         let context = Unmanaged<Context>.fromOpaque(pointer).takeUnretainedValue()
         let methodName = String(cString: method)
         guard context.options.methods.contains(methodName) else {

@@ -1,5 +1,6 @@
 // Prepares the process at start-up: resource limits, the allocator, standard streams and crash handling.
 import CMemory
+import CThread
 import Glibc
 import Model
 
@@ -25,17 +26,13 @@ package enum ProcessSetup {
     /// The system still writes a core file if it is configured to. Set $SWIFT_BACKTRACE to get the stack trace.
     package static func installCrashHandler() {
         if let setting = getenv("SWIFT_BACKTRACE"), !String(cString: setting).contains("enable=no") { return }
-        var all = sigset_t()
-        sigemptyset(&all)
         for number in [SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV] {
             var action = sigaction()
             action.__sigaction_handler.sa_handler = ProcessSetup.crashHandler
             action.sa_flags = Int32(bitPattern: UInt32(SA_RESETHAND)) | SA_ONSTACK
             sigaction(number, &action, nil)
-            sigaddset(&all, number)
         }
-        // Unblock these signals, because the parent process may have blocked some of them.
-        sigprocmask(SIG_UNBLOCK, &all, nil)
+        rfmd_report_thread_faults()
     }
 
     /// The crash handler, which may only call async-signal-safe functions. It raises the signal again, so that the

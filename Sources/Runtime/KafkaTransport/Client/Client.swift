@@ -1,5 +1,6 @@
 // Wraps a librdkafka client handle (`rd_kafka_t`) with its configuration and callbacks.
 import CRDKafka
+import CThread
 import Glibc
 import Synchronization
 import Worker
@@ -15,6 +16,8 @@ final class ClientCallbacks {
     let freeQueue = DeferredFreeQueue()
     /// Used only by producers.
     let inFlight = InFlightBuffers()
+    /// Whether `rd_kafka_new` has called the interceptors. It may still have failed afterwards.
+    var wereInterceptorsCalled = false
 
     init(onLog: (@Sendable (Int32, String, String) -> Void)?) { self.onLog = onLog }
 
@@ -78,9 +81,28 @@ final class Client {
                 throw .fatal("\(name): \(stringFromCBuffer(text))")
             }
         }
-        rd_kafka_conf_set_opaque(conf, Unmanaged.passUnretained(callbacks).toOpaque())
+        let opaque = Unmanaged.passUnretained(callbacks).toOpaque()
+        rd_kafka_conf_set_opaque(conf, opaque)
+        rd_kafka_conf_interceptor_add_on_new(conf, faultInterceptorName, reportThreadFaults, opaque)
         return conf
     }
+
+    private static let faultInterceptorName = "thread-faults"
+
+    /// An `on_new` interceptor. librdkafka starts its threads with every signal blocked, so without it a crash in one
+    /// of them would end the process without a word.
+    private static let reportThreadFaults:
+        @convention(c) (
+            OpaquePointer?, OpaquePointer?, UnsafeMutableRawPointer?, UnsafeMutablePointer<CChar>?, Int
+        ) -> rd_kafka_resp_err_t = { client, _, opaque, _, _ in
+            ClientCallbacks.of(opaque).wereInterceptorsCalled = true
+            return rd_kafka_interceptor_add_on_thread_start(
+                client, faultInterceptorName,
+                { _, _, _, _ in
+                    rfmd_report_thread_faults()
+                    return RD_KAFKA_RESP_ERR_NO_ERROR
+                }, nil)
+        }
 
     /// Takes ownership of `conf`.
     static func makeHandle(_ type: rd_kafka_type_t, _ conf: OpaquePointer, _ callbacks: ClientCallbacks)
@@ -91,7 +113,7 @@ final class Client {
             // If `rd_kafka_new` fails after calling the interceptors, it has already freed the configuration's
             // interceptors. Before librdkafka 2.13, `rd_kafka_conf_destroy` would free them again (librdkafka's issue
             // 4142), so we leak the small remainder of the configuration instead.
-            if !callbacks.freeQueue.wasInterceptorCalled { rd_kafka_conf_destroy(conf) }
+            if !callbacks.wereInterceptorsCalled { rd_kafka_conf_destroy(conf) }
             throw .fatal(stringFromCBuffer(text))
         }
         return pointer

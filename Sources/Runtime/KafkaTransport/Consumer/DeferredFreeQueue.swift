@@ -32,15 +32,11 @@ final class DeferredFreeQueue: Sendable {
     private let state = Mutex(State())
     private let maxRecords: Int
     private let maxBytes: Int
-    private let onNewCalled = Atomic(false)
 
     init(maxRecords: Int = Limits.returnedRecords, maxKilobytes: Int = Limits.returnedKilobytes) {
         self.maxRecords = maxRecords
         maxBytes = maxKilobytes << 10
     }
-
-    /// Whether librdkafka has called the `on_new` interceptor. Creating the client may still have failed afterwards.
-    var wasInterceptorCalled: Bool { onNewCalled.load(ordering: .acquiring) }
 
     /// The number of messages that are waiting to be freed.
     var count: Int { state.withLock { $0.buckets.values.reduce(0) { $0 + $1.messages.count } } }
@@ -120,9 +116,7 @@ final class DeferredFreeQueue: Sendable {
         @convention(c) (
             OpaquePointer?, OpaquePointer?, UnsafeMutableRawPointer?, UnsafeMutablePointer<CChar>?, Int
         ) -> rd_kafka_resp_err_t = { client, _, opaque, _, _ in
-            Unmanaged<DeferredFreeQueue>.fromOpaque(opaque!).takeUnretainedValue().onNewCalled.store(
-                true, ordering: .releasing)
-            return rd_kafka_interceptor_add_on_response_received(client, interceptorName, onResponseReceived, opaque)
+            rd_kafka_interceptor_add_on_response_received(client, interceptorName, onResponseReceived, opaque)
         }
 
     /// The `on_response_received` interceptor. It runs on the broker thread when a response arrives or a request fails.

@@ -43,9 +43,8 @@ package struct SystemThread: Sendable {
         guard let opaque else { preconditionFailure("a thread was started without a body") }
         var signals = sigset_t()
         sigfillset(&signals)
-        // Leave fault signals unblocked, so that a crash in this thread is reported with its backtrace.
-        for fault in [SIGILL, SIGTRAP, SIGABRT, SIGFPE, SIGBUS, SIGSEGV] { sigdelset(&signals, fault) }
         pthread_sigmask(SIG_BLOCK, &signals, nil)
+        rfmd_report_thread_faults()
         let body = Unmanaged<Body>.fromOpaque(opaque).takeRetainedValue()
         rfmd_name_thread(body.name)
         body.run()
