@@ -49,7 +49,7 @@ def request(
     to: int | pathlib.Path, path: str, body: bytes | None = None, headers: dict[str, str] | None = None,
     method: str | None = None,
 ) -> tuple[int, str]:
-    """Asks a loopback port or a Unix socket. The status is 0 if there was no answer."""
+    """Sends a request to a loopback port or a Unix socket. The status is 0 if there was no response."""
     connection = http.client.HTTPConnection("127.0.0.1", to if isinstance(to, int) else None, timeout=TIMEOUT)
     try:
         if not isinstance(to, int):
@@ -112,13 +112,15 @@ class Service:
         return self.log_file.read_bytes()[self.log_start :].decode(errors="replace")
 
     def is_idle(self) -> bool:
-        """Returns whether no thread is running, waiting for a processor, or waiting for the disk."""
+        """Returns whether no thread is running, waiting for a processor, or waiting for the disk or for a child."""
         try:
-            threads = [path.read_text() for path in pathlib.Path(f"/proc/{self.process.pid}/task").glob("*/stat")]
+            return all(
+                (thread / "stat").read_text().rpartition(")")[2].split()[0] == "S"
+                and not (thread / "children").read_text()
+                for thread in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir())
         except OSError:
             # A thread has just ended.
             return False
-        return all(stat.rpartition(")")[2].split()[0] == "S" for stat in threads)
 
     def require_running(self) -> None:
         if self.process.poll() is not None:

@@ -55,8 +55,10 @@ receive:
 
     def test_slow_clients(self):
         dripping = [self.connect(HEAD + rest) for rest in (b"Cookie: ", b"Content-Length: 99999\r\n\r\n")]
+        deadline = self.clock.now() + 60
 
         def drip():
+            self.assertLess(self.clock.now(), deadline)
             for client in dripping:
                 with contextlib.suppress(ConnectionError):
                     client.send(b"x")

@@ -88,10 +88,12 @@ class Shop(Host):
         return self.service.log if self.service else ""
 
     def fast_forward(self, what: str, condition: Callable[[], object]) -> None:
-        """Waits for something that takes rfmd's time. Only idle time is skipped, so a slow machine misses nothing."""
+        """Waits for something that takes rfmd's time. Only idle time is skipped, and it counts for the timeout."""
+        deadline = self.clock.now() + self.timeout
 
         def is_met() -> object:
             if not (result := condition()) and self.service.is_idle():
+                assert self.clock.now() < deadline, f"waited {self.timeout} s of rfmd's time for {what}"
                 self.clock.skip(1)
             return result
 
