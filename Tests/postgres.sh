@@ -3,6 +3,8 @@
 # It listens only on a socket in DIR: postgresql://admin@/postgres?host=DIR&port=5432. SIGINT stops it, and SIGQUIT crashes it.
 # Further arguments go to the server. It uses the programs that `make packages-test` has extracted, or else the installed ones.
 set -euo pipefail
+# SIGQUIT must not leave a core file.
+ulimit -c 0
 folder=$1
 extracted=$(dirname "$0")/../.build/postgresql/usr
 bin=/usr/lib/postgresql/15/bin

@@ -77,8 +77,8 @@ class Installation(Host, abc.ABC):
             self.secret(name, f"{secret}\n")
         # PostgreSQL may run as another user.
         self.folder.chmod(0o711)
-        # After SIGKILL, its children and shared memory would remain. SIGQUIT must not leave core files instead.
-        command = f"prlimit --core=0 {shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database"
+        # After SIGKILL, its children and shared memory would remain.
+        command = f"{shlex.quote(str(ROOT))}/Tests/postgres.sh {self.folder}/database"
         self.spawn("database", command).crash_signal = signal.SIGQUIT
         self.start_receivers()
 
