@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """managed.py [PICTURES]: a manager does their jobs in a browser against the real `rfmd serve`, in English and Chinese.
 
-Each job is one function. `make page-managed` sets the variables that it needs.
+Each job is one function. `make test ONLY=PageManaged` runs it.
 """
 
 import ctypes

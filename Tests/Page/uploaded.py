@@ -2,7 +2,7 @@
 """uploaded.py [PICTURES]: uploads Online Retail to the real `rfmd serve` in overlapping weekly files.
 
 The first and the last file go through a browser, and the others through the API. Each customer's orders and spend must
-then equal those of one import of the whole file. `make page-uploaded` sets the variables that it needs.
+then equal those of one import of the whole file. `make test ONLY=PageUploaded` runs it.
 The weekly files have every fourth customer, or all of them if RFMD_TEST_LONG is set.
 At the end, retail_words.py checks what the page says about this shop.
 """

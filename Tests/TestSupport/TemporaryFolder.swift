@@ -29,8 +29,17 @@ package final class TemporaryFolder {
     }
 
     deinit {
+        keepCoreFiles()
         // Ignore errors, because leftovers in the temporary directory are harmless.
         try? FileManager.default.removeItem(at: url)
+    }
+
+    /// A process that runs in this folder leaves its core file here. Tests/run.py looks in the working directory.
+    private func keepCoreFiles() {
+        let names = (try? FileManager.default.contentsOfDirectory(atPath: url.path)) ?? []
+        for name in names where name == "core" || name.hasPrefix("core.") {
+            try? FileManager.default.moveItem(atPath: url(name).path, toPath: "\(name).\(url.lastPathComponent)")
+        }
     }
 
     package func url(_ name: String) -> URL { url.appendingPathComponent(name) }
