@@ -2,6 +2,13 @@
 // rfmd's targets and the dependencies between them (docs/ARCHITECTURE.md draws the same graph).
 import PackageDescription
 
+/// The Makefile sets this for the optimised build (docs/development/testing.md).
+let isOptimised = Context.environment["RFMD_OPTIMISED"] == "1"
+
+/// The test targets to compile, or `all`. They include their slow tests, which are wrapped in `#if SLOW_TESTS`.
+/// Without this variable, only the quick tests are compiled.
+let chosenTests = Context.environment["RFMD_TESTS"]?.split(separator: " ").map(String.init)
+
 let strict: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
     .treatAllWarnings(as: .error),
@@ -13,14 +20,21 @@ let strict: [SwiftSetting] = [
     // One compiler process per target does less work in all than one per batch of files.
     .unsafeFlags(
         ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug)),
-    .unsafeFlags(["-no-emit-module-separately-wmo", "-index-ignore-system-modules"], .when(configuration: .debug)),
+    .unsafeFlags(["-no-emit-module-separately-wmo"], .when(configuration: .debug)),
+    // The compiler spends a fifth of its time on checks of its own work, which the release build keeps.
+    .unsafeFlags(
+        [
+            "-sil-verify-none", "-disable-sil-ownership-verifier", "-disable-llvm-verify", "-disable-ast-verifier",
+            "-disable-round-trip-debug-types", "-disable-experimental-parser-round-trip",
+        ].flatMap { ["-Xfrontend", $0] }, .when(configuration: .debug)),
     // Line numbers are enough for backtraces and profiles. Remove this to see variables in a debugger.
     .unsafeFlags(["-Xfrontend", "-gline-tables-only"]),
 ]
 
-/// The development build optimises the modules that every event passes through, and keeps all debug checks. The other
-/// modules compile several times faster without optimisation (docs/development/decisions/0023).
-let optimised: [SwiftSetting] = [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))]
+/// The optimised build optimises the modules that every event passes through, and keeps all debug checks. The development
+/// build optimises nothing, because a module then takes three to six times as long to compile.
+let optimised: [SwiftSetting] =
+    isOptimised ? [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))] : []
 
 /// Even the release build does not optimise the modules that only read the command line and the configuration.
 let cold: [SwiftSetting] = [.unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release))]
@@ -48,7 +62,8 @@ func debianLibrary(_ name: String, pkgConfig: String, package: String) -> Target
 
 func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
     .testTarget(
-        name: name, dependencies: dependencies, exclude: fixtures[name] ?? [], swiftSettings: strict)
+        name: name, dependencies: dependencies, exclude: fixtures[name] ?? [],
+        swiftSettings: strict + (chosenTests == nil ? [] : [.define("SLOW_TESTS")]))
 }
 
 // Folders of test data, read by path and not compiled.
@@ -160,7 +175,7 @@ let package = Package(
             ]),
         library(
             "Tools/Simulator",
-            ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Backup"]),
+            ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Backup"], optimised),
         executable("Tools/rfmd-simulate", ["Simulator"]),
 
         // C: module maps for Debian's libraries, and rfmd's own small amount of C and C++.
@@ -291,3 +306,10 @@ let package = Package(
     ],
     cxxLanguageStandard: .cxx17
 )
+
+package.targets.removeAll { target in
+    guard target.isTest else { return false }
+    // BrokerTests has no quick test.
+    guard let chosenTests else { return target.name == "BrokerTests" }
+    return !chosenTests.contains(target.name) && chosenTests != ["all"]
+}

@@ -19,12 +19,12 @@ public func rfmdMain() -> Never {
     signal(SIGPIPE, SIG_IGN)
     let code = runCommand(Array(CommandLine.arguments.dropFirst()))
     #if COUNTED
-        // A `make profile` build writes its counters to a file in an exit handler, so it needs `exit`.
-        exit(code)
+    // A `make profile` build writes its counters to a file in an exit handler, so it needs `exit`.
+    exit(code)
     #else
-        // `exit` would destroy global objects that other threads are still using. `_exit` loses no output, because
-        // nothing is buffered at this point.
-        _exit(code)
+    // `exit` would destroy global objects that other threads are still using. `_exit` loses no output, because
+    // nothing is buffered at this point.
+    _exit(code)
     #endif
 }
 
