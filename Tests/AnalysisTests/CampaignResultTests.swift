@@ -187,6 +187,7 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
         #expect(result.byRung.allSatisfy { $0.arms[0].verdict == nil } && result.measured == 2_200)
     }
 
+    #if SLOW_TESTS
     /// Each day, 60 customers enter and a tenth of them are held out. A quarter buy even without the campaign, and
     /// spend has a Pareto tail.
     @Test(arguments: [1.0, 1.3])
@@ -226,8 +227,10 @@ private func matches(_ uplift: CampaignResult.Uplift?, _ low: Double, _ high: Do
         #expect(
             lift == 1 ? successes * 20 <= runs : successes * 10 >= runs, "\(successes) runs were declared a success")
     }
+    #endif
 }
 
+#if SLOW_TESTS
 @Suite(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds hillstrom/"))
 struct HillstromTests {
     @Test func theExperimentGivesTheReferenceValues() throws {
@@ -263,3 +266,4 @@ struct HillstromTests {
         #expect(both.map(\.verdict) == [.pays, .tooEarly])
     }
 }
+#endif

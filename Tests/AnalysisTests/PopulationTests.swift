@@ -53,6 +53,7 @@ import Testing
         #expect(cuts.first == start + 610 && cuts.allSatisfy { $0 >= start + 460 }, "\(cuts.map { $0 - start })")
     }
 
+    #if SLOW_TESTS
     @Test func theSampleDoesNotDependOnTheShards() throws {
         let orders = SampleOrder.shop(customers: 2_000, days: 300)
         let samples = try [1, 7].map { shards in
@@ -63,4 +64,5 @@ import Testing
         #expect((430...570).contains(samples[0].customers.count) && samples[0].customerCount == 2_000)
         #expect(try TestShop(orders).fit() == TestShop(orders, shards: 7).fit())
     }
+    #endif
 }

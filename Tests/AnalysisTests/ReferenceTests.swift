@@ -6,6 +6,7 @@ import Rules
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and science/"))
 struct ReferenceTests {
     /// The parameters are r, alpha in weeks, a and b, for the 39 weeks up to 1997-09-30.
@@ -78,3 +79,4 @@ struct ReferenceTests {
         return Double(sum) / Double(2 * higher.count * lower.count)
     }
 }
+#endif

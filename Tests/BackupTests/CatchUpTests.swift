@@ -235,6 +235,7 @@ import Testing
         while chunks[1].popLast() != nil { #expect(throws: Engine.CorruptState.self) { try shop.load(chunks) } }
     }
 
+    #if SLOW_TESTS
     @Test func theLastSweepIsBoundedAndSurvivesRemovalsAndARestart() throws {
         let shop = try CatchUpShop()
         shop.backUp()
@@ -251,6 +252,7 @@ import Testing
         #expect(!shop.engine.isCatchingUp && shop.subscriber.view.count == count && shop.subscriber.problems == [])
         #expect(shop.subscriber.view["late"]?["tier"] == "bronze")
     }
+    #endif
 
     /// How the second reading of the gap differs from the first.
     enum Difference: CaseIterable { case nothing, outage, timing, lateJoins, rules, lostOrders }
@@ -277,7 +279,7 @@ import Testing
 
     @Test(arguments: Difference.allCases)
     func subscribersEndRightAfterRandomRestores(difference: Difference) throws {
-        for seed in 0..<TestMode.choose(short: 10 as UInt64, long: 400) {
+        for seed in 0..<TestMode.choose(quick: 1, short: 10 as UInt64, long: 400) {
             var random = RandomSource(seed: seed)
             let (steps, shop, steady) = (steps(&random), try CatchUpShop(), try CatchUpShop())
             shop.isBinary = random.one(in: 2)

@@ -4,6 +4,7 @@ import Codec
 import Intake
 import Model
 import Rules
+import TestSupport
 import Testing
 import Worker
 
@@ -14,7 +15,8 @@ struct ReshardTests {
     private let one = Partitioning(.murmur2, count: 1)
 
     /// With an odd seed, the backup catches the shards before, in and after a sweep.
-    @Test(arguments: UInt64(0)..<24) func customersAndTheirLaterEventsStayTheSame(seed: UInt64) throws {
+    @Test(arguments: UInt64(0)..<TestMode.choose(quick: 2, short: 24, long: 24))
+    func customersAndTheirLaterEventsStayTheSame(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         func anyPartitioning() -> Partitioning {
             Partitioning(random.next() % 2 == 0 ? .murmur2 : .crc32, count: 1 + Int32(random.next() % 8))
@@ -126,6 +128,7 @@ struct ReshardTests {
         #expect(spend(shop) == 300)
     }
 
+    #if SLOW_TESTS
     @Test func ordersBeyondAFullRateTableKeepTheirValue() throws {
         let (shop, rates) = (try ReshardShop(three), 2...Int64(Limits.paidRates + 50))
         for rate in rates { withUnsafeBytes(of: rate) { shop.apply(.purchase, $0, order: 0, units: 3, rate: rate) } }
@@ -141,4 +144,5 @@ struct ReshardTests {
         #expect(built.reduce(0) { $0 + $1.customers } == 50_000)
         #expect(try shop.survey().partitioners == [.crc32])
     }
+    #endif
 }

@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 extension BrokerTests {
-    @Suite(.enabled(if: TestMode.isRelease, "benchmarks need the optimised build: run `make test-release`"))
+    @Suite(.enabled(if: TestMode.isRelease, "benchmarks need the release build: run `make test-release`"))
     struct EndToEndBench {
         @Test func throughputIsComparedWithARawConsumer() throws {
             let measurements = try bench(["end-to-end", "--customers", "1000", "--events", "300000"])

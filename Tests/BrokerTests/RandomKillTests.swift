@@ -44,11 +44,15 @@ extension TransportTests {
         func killsUnderLoadChangeNothing(on transport: Transport) throws {
             var random = TestRandom("killsUnderLoadChangeNothing")
             let fixture = try DaemonFixture("kills", on: transport, partitions: 4)
-            let generator = EventGenerator(seed: random.seed, customers: 3_000, meanInterval: 120_000)
+            // The quick form has a tenth of the records, over the same span of event time.
+            let scale = TestMode.isQuick ? 1 : 10
+            let generator = EventGenerator(
+                seed: random.seed, customers: 300 * scale, meanInterval: Int64(1_200_000 / scale))
             let load = LoadGenerator(
-                generator, try fixture.producer(), topics: fixture.inputs, count: 150_000, perSecond: 2_500)
+                generator, try fixture.producer(), topics: fixture.inputs, count: 15_000 * scale,
+                perSecond: 250 * scale)
             let (collector, log) = try killRepeatedly(
-                fixture, times: TestMode.choose(short: 6, long: 20), &random
+                fixture, times: TestMode.choose(quick: 4, short: 6, long: 20), &random
             ) { _ in }
             try load.stop()
             #expect(log.contains(RandomKills.snapshotRecoveryLog), "expected at least one recovery from a snapshot")

@@ -14,7 +14,7 @@ extension BrokerTests {
         private static let eventInterval: Int64 = 230_000
         private static let blocks = 12
 
-        /// The number of events, set by `make soak EVENTS=…`. `make test` uses the short default.
+        /// The number of events, set by `make soak EVENTS=…`. `make test-all` uses the short default.
         private static let events =
             ProcessInfo.processInfo.environment["RFMD_SOAK_EVENTS"].flatMap { Int($0) } ?? 420_000
 

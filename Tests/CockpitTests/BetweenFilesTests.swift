@@ -92,6 +92,7 @@ extension TestShop.JSON {
 }
 
 @Suite struct BetweenFilesTests {
+    #if SLOW_TESTS
     @Test(arguments: [5, 15 * 365] as [Int64]) func figuresEndWithTheFiles(age: Int64) throws {
         let files = try FileShop(age: age)
         let shop = try files.upload(until: 0)
@@ -109,6 +110,7 @@ extension TestShop.JSON {
         #expect(fit.asOf == files.noon(0) && fit.historyDays == 200)
         #expect(shop.caveats("/v1/report").contains { $0.hasPrefix("the files end on") } == (age > 5))
     }
+    #endif
 
     @Test func aLiveShopHasNoKnownTime() throws {
         let shop = try TestShop(
@@ -118,6 +120,7 @@ extension TestShop.JSON {
         }
     }
 
+    #if SLOW_TESTS
     @Test func aLastDayThatStopsEarlyIsLeftOut() throws {
         let files = try FileShop(age: 5)
         let period = try files.upload(until: 0, early: day / 8).json("/v1/overview").object("period")
@@ -187,4 +190,5 @@ extension TestShop.JSON {
         #expect(try measured(files.upload(until: 0)) == 0)
         #expect(try measured(files.upload(until: 14)) == 1)
     }
+    #endif
 }

@@ -36,6 +36,7 @@ import Worker
 
     private func route(_ path: String) throws -> Route { try #require(Route.table.first { $0.path == path }) }
 
+    #if SLOW_TESTS
     /// The name and email address of customer "007" both contain "arker".
     @Test func noRouteShowsAContactToAReadOnlyUser() throws {
         let shop = try NamedShop.make()
@@ -55,6 +56,7 @@ import Worker
         let others = ["/v1/customers.ndjson", "/v1/customers/{id}", "/v1/customer", "/v1/changes", "/v1/contacts"]
         #expect(revealing == Set(lists + others))
     }
+    #endif
 
     @Test(arguments: ["/v1/customers", "/v1/count", "/v1/portraits"])
     func aReadOnlyUserCannotSearchContacts(path: String) throws {

@@ -8,6 +8,7 @@ import Testing
 @testable import Reporting
 
 @Suite struct CustomerAggregatesTests {
+    #if SLOW_TESTS
     @Test(arguments: UInt64(1)...TestMode.choose(short: 4, long: 20))
     func repeatBuyersMatchANaiveCount(seed: UInt64) {
         var random = SplitMix64(seed: seed)
@@ -36,6 +37,7 @@ import Testing
                 "\(range)")
         }
     }
+    #endif
 
     @Test func daysReachBackAsFarAsAllOrdersAreKnown() {
         let empty = OrderDays(today: 1_000, retentionDays: 400, hasArchive: false, rungs: 0)

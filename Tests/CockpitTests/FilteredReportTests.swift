@@ -21,6 +21,7 @@ import Testing
             .reduce(into: [:]) { $0.merge(numbers($1.1, at: "\(path)/\($1.0)")) { $1 } }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: paths) func aFilteredReportEqualsThatOfAShopWithOnlyThoseCustomers(path: String) throws {
         // The revenue at risk depends on the model, so both shops get the same one.
         let shop = try PortraitShop.random(fit: TestShop.fit)
@@ -30,6 +31,7 @@ import Testing
         #expect(try numbers(report) != numbers(shop.json(path)))
         #expect(try shop.checkCells(report) > (path == "/v1/revenue" ? 0 : 2))
     }
+    #endif
 
     @Test func aFilteredMonthlyReportSaysSoAndHasNoSectionAboutTheWholeShop() throws {
         let shop = try TestShop(["ann": [(100, 10), (1, 311)], "bob": [(1, 477)]], ladders: [PortraitShop.ladder])

@@ -44,6 +44,7 @@ import Testing
         return (alerts, shop.open())
     }
 
+    #if SLOW_TESTS
     @Test func steadyCustomersRaiseNothing() throws {
         let alerts = try simulate { customer, _ in (0.02 + Double(customer % 7) * 0.04, Double(customer % 11) * 0.06) }
         #expect(alerts.alerts.joined().isEmpty)
@@ -75,6 +76,7 @@ import Testing
         #expect(alerts[12...65].allSatisfy { $0.map(\.rung) == ["r2"] })
         #expect(alerts.last?.isEmpty == true)
     }
+    #endif
 
     @Test func aLessCertainFallStaysOpen() {
         let alert = Alerts.Alert(id: RegionOrders.alertID, severity: .medium, value: 9, ladder: "region", rung: "north")
@@ -88,6 +90,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     /// Each shop has 30 regions, and its customers place several orders at a time. More shops would raise an alert if
     /// the check did not correct for the number of regions, or if its variance assumed that orders are independent.
     @Test func manySteadyRegionsRarelyRaiseAnAlert() {
@@ -108,6 +111,7 @@ import Testing
         }
         #expect(shopsWithAlert <= 3)
     }
+    #endif
 
     @Test func anOpenAlertStaysWithItsRegion() throws {
         func decide(_ open: [OpenAlert], north: Int, south: Int, at now: Int64) -> AlertDecision {

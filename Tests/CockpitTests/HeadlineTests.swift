@@ -40,6 +40,7 @@ import Testing
         return shop.open()
     }
 
+    #if SLOW_TESTS
     /// Only 12 customers move, so the fall of their former store is too small to stand out by itself.
     @Test(arguments: [36, 300]) func aMoveBetweenStoresIsNoGrowth(below: Int) throws {
         let shop = try chain { customer, usual in (usual == "a" && customer < below ? "new" : usual, 100) }
@@ -87,6 +88,7 @@ import Testing
         let shop = try chain { _, usual in (usual == "a" ? "new" : usual, 130) }
         #expect(try headlines(shop) == (["rose"], "<li>Revenue rose 30.0%.</li>"))
     }
+    #endif
 
     @Test func aClosedStoreIsNamedIfItsCustomersSpendLessElsewhere() throws {
         let shop = try chain { _, usual in usual == "a" ? ("new", 55) : (usual, 100) }
@@ -95,6 +97,7 @@ import Testing
         #expect(causes.map { $0["switched"] as? Bool } == [false, false])
     }
 
+    #if SLOW_TESTS
     @Test func aFallIsNamedBesideTheRiseOfOtherCustomers() throws {
         let shop = try chain { _, usual in (usual, ["a": 50, "b": 160][usual] ?? 90) }
         let (clauses, sentence) = try headlines(shop)
@@ -118,6 +121,7 @@ import Testing
         #expect(filter["selects_on_behaviour"] as? Bool == isWithheld)
         #expect(try shop.json("/v1/portraits", ["where": rule])["selects_on_behaviour"] as? Bool == isWithheld)
     }
+    #endif
 
     /// Every day brings 20 customers who order twice, so nothing grows. November has 30 days, and December has 31.
     @Test func aLongerMonthIsNoGrowth() throws {
@@ -174,6 +178,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test func guestsOfSomeFilesAreALowerBound() throws {
         let shop = try chain { _, usual in (usual, 50) }
         let unknown = try shop.json("/v1/overview", ["period": "2026-01"])
@@ -186,6 +191,7 @@ import Testing
         #expect(
             filtered.contains("<li>Revenue without guests fell 50.0%.") && filtered.contains("no filter can select"))
     }
+    #endif
 
     @Test func overlappingFilesCountGuestsOnce() throws {
         let folder = try TemporaryFolder()

@@ -28,6 +28,7 @@ private final class ExpiredPartition: RecordSource {
     func committedOffsets(_ partitions: [TopicPartition]) -> [TopicPartition: Int64] { [:] }
 }
 
+#if SLOW_TESTS
 @Suite struct HistoryFeedTests {
     /// Starts a feed on the given day, and returns the first day of the history once the feed has chosen its offsets.
     private func firstDay(afterStartingOn day: Int64, _ store: HistoryStore, end: Int64 = 500) throws -> Int64? {
@@ -61,3 +62,4 @@ private final class ExpiredPartition: RecordSource {
         #expect(try Array(store.offsets().values) == [0])
     }
 }
+#endif

@@ -176,6 +176,7 @@ import Testing
         #expect(try page(isRunning: true).contains("still loading"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ShopWithPast.Source.allCases) func theMetricsMatchTheDashboard(source: ShopWithPast.Source)
         throws
     {
@@ -226,6 +227,7 @@ import Testing
         }
         #expect(try shop.text("/v1/report", ["month": "2025-04"]).contains("too little history before this month"))
     }
+    #endif
 
     @Test func revenueByTierIgnoresLaterMovesAndNeedsAHistory() throws {
         let html = try smallShop().text("/v1/report", ["month": "2025-12"])

@@ -47,6 +47,7 @@ import Testing
         #expect(ranges.map(\.text) == Array(fields[2...]))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ShopWithPast.Source.allCases) func kpisMatchTheOrders(source: ShopWithPast.Source) throws {
         let past = try Shop(source)
         for name in [
@@ -270,6 +271,7 @@ import Testing
         let table = try past.shop.text("/v1/customers.ndjson", ["ordered": days.text])
         #expect(table.split(separator: "\n").count == past.buyers(days)?.count)
     }
+    #endif
 
     @Test func aYoungShopShowsItsRevenueButNoComparison() throws {
         let ladder = LadderSource(

@@ -9,6 +9,7 @@ import Testing
 @testable import Reporting
 
 @Suite struct PortraitsReportTests {
+    #if SLOW_TESTS
     @Test(arguments: [
         [:], ["where": "customer.vip || orders_total > 7", "days": "30", "dimension": "product"],
         ["q": "c1", "ordered": "2026-01-01..2026-01-31"],
@@ -24,6 +25,7 @@ import Testing
             #expect(bars.compactMap { $0.number("customers") }.reduce(0, +) == report.number("total"))
         }
     }
+    #endif
 
     @Test func theReportIsBoundedAndHasNoContacts() throws {
         let shop = try PortraitShop.random()

@@ -110,6 +110,7 @@ import Worker
             .number("value")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [true, false]) func aFiltersPastEqualsThatOfAShopWithOnlyThoseCustomers(isRecorded: Bool) throws {
         let repeats: [Event] = orders.filter { $0.daysAgo % 3 == 1 }.map {
             (.purchase, $0.customer, $0.daysAgo / 2 - 6)
@@ -140,6 +141,7 @@ import Worker
         #expect(try abs(#require(try churnRate(shop)) - 7.0 / 17) < 0.0001)
         #expect(try shop.json("/v1/overview").object("prospects").number("customers") == 10_000)
     }
+    #endif
 
     @Test(arguments: [true, false]) func aLadderThatReadsOnlyClicksKeepsEveryone(isRecorded: Bool) throws {
         let shop = try Shop(orders + clicks(cookies: 45), hasClickLadder: true).cockpit(isRecorded: isRecorded)
@@ -147,6 +149,7 @@ import Worker
         #expect(points.map { ["keen", "cold"].compactMap($0.object("customers").number).reduce(0, +) } == [128, 135])
     }
 
+    #if SLOW_TESTS
     @Test func daysThatCountedEveryoneAreHiddenAndThenComputedAgain() throws {
         let folder = try TemporaryFolder()
         let path = folder.url("history.db").path
@@ -165,6 +168,7 @@ import Worker
         #expect(found == wanted)
         #expect(try churnRate(shop) == churnRate(expected))
     }
+    #endif
 
     @Test func daysThatCannotBeComputedAgainAreKeptAndNeverCompared() throws {
         let month = CalendarUnit.month.number(of: Self.today - 460)
@@ -214,6 +218,7 @@ import Worker
         #expect(try store.moves(on: "tier", after: 0) == [.init(from: "active", to: "lost"): 1])
     }
 
+    #if SLOW_TESTS
     @Test func onlyDaysThatWereWatchedRaiseAnAlert() throws {
         let shop = try Shop(orders + (0..<40).map { (.purchase, "wave\($0)", 23) })
         func hasAlert(_ shop: TestShop, emitFrom: Int64 = .min) throws -> Bool {
@@ -235,4 +240,5 @@ import Worker
             #expect(try hasAlert(later) == isAlert)
         }
     }
+    #endif
 }

@@ -96,6 +96,7 @@ import Testing
         return realTime.counts
     }
 
+    #if SLOW_TESTS
     @Test func reconstructionAfterAnImportMatchesRealTimeProcessing() throws {
         let (events, shop, realTime) = (orders(days: 390), try Shop(), try Shop())
         shop.receive(events, atOnce: true)
@@ -178,6 +179,7 @@ import Testing
         #expect(try shop.store.reconstruction()?.firstDay == Self.today - 550)
         #expect(try shop.history.firstDayWithMoves(on: "tier") == Self.today - 401)
     }
+    #endif
 
     @Test func anInterruptedReconstructionLeavesNoDuplicates() throws {
         let (shop, clean) = (try Shop(), try Shop())
@@ -196,6 +198,7 @@ import Testing
         #expect(changes[0].count > 100 && changes[0] == changes[1])
     }
 
+    #if SLOW_TESTS
     @Test func onlyTheDaysThatNeedRolledUpOrdersAreEstimates() throws {
         let (events, shop) = (orders(days: 700), try Shop())
         shop.receive(events, atOnce: false)
@@ -208,6 +211,7 @@ import Testing
         let marks = try shop.json("/v1/trend", ["days": "399"]).objects("points").map { $0["estimated"] as? Bool }
         #expect(marks.first == true && marks[10] == false)
     }
+    #endif
 
     @Test(arguments: [("recency > 45", false), ("idle > 45d", true)])
     func clicksMarkThePastAsEstimatedOnlyIfARuleReadsThem(warning: String, readsClicks: Bool) throws {
@@ -222,6 +226,7 @@ import Testing
         #expect(try shop.store.changes(filter, limit: 1).isEmpty == readsClicks)
     }
 
+    #if SLOW_TESTS
     @Test func nothingIsComparedWithTheFirstDaysOfTheData() throws {
         for (days, isCompared) in [(Int64(390), false), (560, true)] {
             let shop = try Shop()
@@ -231,6 +236,7 @@ import Testing
             #expect(try shop.counts(on: Self.today - 366) != nil && (best.number("previous") != nil) == isCompared)
         }
     }
+    #endif
 
     /// The best rung looks back 60 days, and a customer is lost after 40. The earlier period is 31 to 60 days ago.
     @Test(arguments: [(Int64(80), true), (150, false)])
@@ -247,6 +253,7 @@ import Testing
         #expect(try shop.json("/v1/tiers", [:])["filling"] as? Bool == isWithheld)
     }
 
+    #if SLOW_TESTS
     /// An import leaves nobody waiting for a downgrade, so nobody becomes lost in the 30 days after it.
     @Test(arguments: [Int64(0), 30]) func theGracePeriodAfterAnImportIsNoFallInChurn(grace: Int64) throws {
         let (shop, imported) = (try Shop(grace: grace * Self.day), Self.now - 20 * Self.day)
@@ -286,6 +293,7 @@ import Testing
         }
         #expect(try ["2026-01", "2026-02"].map(churnRates) == (grace == 0 ? [2, 2] : [0, 1]))
     }
+    #endif
 
     @Test func aRefundEventMarksThePastAsEstimated() throws {
         let (events, shop) = (orders(days: 200), try Shop())

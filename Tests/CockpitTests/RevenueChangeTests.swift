@@ -44,6 +44,7 @@ import Testing
         try shop.json("/v1/count", try #require(cause["moved"] as? [String: String])).number("total") ?? 0
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 1...5 as ClosedRange<UInt64>) func aPlantedFallOpensTheOverviewAndTheReport(seed: UInt64) throws {
         // 1 January is 55 days ago.
         let shop = try shop(seed: seed) { region, _, daysAgo in region == 2 && daysAgo <= 55 ? 0.4 : 1 }
@@ -74,6 +75,7 @@ import Testing
         #expect(changes.count { !$0.objects("causes").isEmpty } <= 2)
         #expect(changes.count { $0["significant"] as? Bool != false } <= 2)
     }
+    #endif
 
     @Test func aFallEverywhereHasNoCause() throws {
         let change = try change(try shop(seed: 1) { _, _, daysAgo in daysAgo <= 30 ? 0.5 : 1 })
@@ -93,6 +95,7 @@ import Testing
         #expect(causes.map { $0.string("value") } == ["r1", "r2", "r3", "r0"])
     }
 
+    #if SLOW_TESTS
     @Test func aNewlyCollectedDimensionIsNoCause() throws {
         #expect(try change(try shop(seed: 1, categoriesSince: 34)).objects("causes").isEmpty)
     }
@@ -103,6 +106,7 @@ import Testing
         #expect(causes.map { [$0.string("value"), $0.string("measure")] } == [["c3", "revenue"], ["p3", "orders"]])
         for cause in causes { #expect((150...300).contains(try customers(of: cause, shop))) }
     }
+    #endif
 
     @Test func thePartsAddUpAndOneLargeOrderIsNoise() throws {
         let orders: TestShop.Orders = [

@@ -77,6 +77,7 @@ import Worker
         }
     }
 
+    #if SLOW_TESTS
     /// A scan checks for a disconnected client after every 8,192 customers, so only the small shard finishes.
     @Test(arguments: ["/v1/customers", "/v1/follow-up"]) func anInterruptedListIsNotCached(path: String) throws {
         let shop = try TestShop(shards: [shard(0, customers: 1), shard(1, customers: 9_000)])
@@ -101,6 +102,7 @@ import Worker
         #expect(bytes.count { $0 == UInt8(ascii: "\n") } == 1 + rows)
         #expect(audited.withLock { $0 } == [rows])
     }
+    #endif
 
     @Test func aCustomerIsNotReportedAsUnlistedWhileAShardIsLoading() throws {
         let shop = try TestShop(

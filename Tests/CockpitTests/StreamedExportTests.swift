@@ -67,6 +67,7 @@ import Worker
         }
     }
 
+    #if SLOW_TESTS
     @Test func rowsAreSortedAcrossShardsAndChunks() throws {
         #expect(try export("follow-up", [:]) == Self.byAmount)
         let last = Array(Self.numbers.reversed().prefix(10_050))
@@ -80,6 +81,7 @@ import Worker
         }
         #expect(ids == Self.byAmount)
     }
+    #endif
 
     @Test(arguments: ["customers.csv", "customers.ndjson", "follow-up.csv"])
     func aShortExportIsRefusedWhileAShardIsMissing(path: String) throws {

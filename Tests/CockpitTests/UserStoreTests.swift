@@ -14,6 +14,7 @@ import Testing
 
     private func users() throws -> UserStore { try UserStore(folder.url("people").path) }
 
+    #if SLOW_TESTS
     @Test func theCorrectPasswordSignsIn() throws {
         let users = try users()
         #expect(users.isEmpty)
@@ -64,6 +65,7 @@ import Testing
         try users.set("mei", password: "87654321", role: .editor)
         #expect(users.signIn("mei", password: "87654321") == .success(Principal(name: "mei", role: .editor)))
     }
+    #endif
 
     @Test(arguments: [("", "12345678"), ("a\tb", "12345678"), (" a", "12345678"), ("a", "1234567")])
     func invalidNamesAndPasswordsAreRejected(name: String, password: String) throws {

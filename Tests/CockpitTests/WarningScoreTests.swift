@@ -89,6 +89,7 @@ import Testing
         return orders
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("recency >= 20", false, false), ("orders_total >= 8 && recency >= 8", true, true),
         ("recency >= 999", false, true),
@@ -127,4 +128,5 @@ import Testing
             try shop.text("/v1/backtest", ["as": "text"]).contains("Among them, the model is no better than guessing"))
         #expect(try shop.text("/v1/report", ["month": "2026-02"]).contains("was no better than guessing"))
     }
+    #endif
 }

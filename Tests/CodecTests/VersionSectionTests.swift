@@ -111,6 +111,7 @@ import Testing
         #expect(decode([3] + limited.encoded.dropFirst()) == nil, "format 3 without a section must be refused")
     }
 
+    #if SLOW_TESTS
     /// A version that is truncated between two sections is still valid, but it is a different version with a different
     /// digest.
     @Test func damagedSectionsAreRefusedOrChangeTheVersion() throws {
@@ -126,6 +127,7 @@ import Testing
             _ = try? decoded.ruleset()
         }
     }
+    #endif
 
     /// Users refer to a fit by its id, so the encoding must never change.
     @Test func aFitHasOneEncoding() throws {

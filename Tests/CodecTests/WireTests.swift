@@ -43,6 +43,7 @@ import Testing
             effects: digest(&random))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 0..<50)
     func journalRecordsAreReadBack(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
@@ -67,6 +68,7 @@ import Testing
             #expect(read.map { !$0.follows(previous) } ?? true, "seed \(seed)")
         }
     }
+    #endif
 
     /// A record has one canonical encoding: its topics are sorted by name and appear once each.
     @Test(arguments: [("b", "a"), ("a", "a")])
@@ -189,6 +191,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test func damagedVersionsAreRejected() {
         let bytes = WireTests.version().encoded
         for length in 0..<bytes.count {
@@ -205,4 +208,5 @@ import Testing
             #expect(damaged == bytes || read?.digest != digest)
         }
     }
+    #endif
 }

@@ -50,6 +50,7 @@ import Testing
 
     private var files: [String] { get throws { try FileManager.default.contentsOfDirectory(atPath: folder.url.path) } }
 
+    #if SLOW_TESTS
     /// The kinds take turns among a file of our own, that of `rfmd serve`, and the latter as Windows would save it.
     @Test func everyKindOfSourceCanBeAddedAndRepeated() throws {
         let served = "# Mine.\n" + servedText
@@ -112,6 +113,7 @@ import Testing
         #expect(try add("source", "segment").contains(command))
         #expect(try !add("source", "segment", "--topic=webhooks.segment", "--set=overlap=all").contains("warning"))
     }
+    #endif
 
     @Test func aSourceIsCalledByItsOwnName() throws {
         try add("source", "woocommerce", "--name", "de")
@@ -130,6 +132,7 @@ import Testing
         #expect(try files == ["rfmd.yaml"])
     }
 
+    #if SLOW_TESTS
     @Test func aGeneratedSecretIsOnlyInItsFile() throws {
         let output = try add("source", "woocommerce")
         let secret = try text("rfmd-woocommerce.secret").trimmingCharacters(in: .newlines)
@@ -140,6 +143,7 @@ import Testing
         #expect(try text("rfmd-woocommerce.secret") == secret + "\n")
         #expect(try Configuration.load(path).settings.schema.attributes.contains(.init("email", .contact)))
     }
+    #endif
 
     @Test func aTrackerGetsVisitorsAndAConsent() throws {
         let output = try add("source", "segment")
@@ -148,6 +152,7 @@ import Testing
         #expect(settings.visitors != nil && settings.schema.attributes.contains(.init("marketing", .consent)))
     }
 
+    #if SLOW_TESTS
     @Test func stripeWaitsForItsSecret() throws {
         let output = try add("source", "stripe", status: 64)
         #expect(output.contains("https://YOUR-HOST/stripe") && output.contains("snapshot"))
@@ -188,6 +193,7 @@ import Testing
             "--secret-file", folder.url("rfmd-segment.secret").path, status: 78)
         #expect(output.contains("/segment must have another secret"))
     }
+    #endif
 
     @Test func aLinkedFileKeepsItsLinkModeAndOwner() throws {
         let real = folder.url("real.yaml").path
@@ -204,6 +210,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test func aMistakeChangesNothing() throws {
         #expect(try add("source", "woocomerce", status: 64).contains("did you mean 'woocommerce'"))
         #expect(try add("source", "woocommerce", "--set", "prefx=a", status: 78).contains("prefix"))
@@ -218,6 +225,7 @@ import Testing
         #expect(failure.contains("has failed its test") && !failure.contains("hush"))
         #expect(try text() == Self.initial && files == ["rfmd.yaml"])
     }
+    #endif
 
     @Test func aSecondInitPointsToAdd() throws {
         #expect(try Command.run(try Repository.binary(), ["init", path]).errorText.contains("rfmd add source KIND"))

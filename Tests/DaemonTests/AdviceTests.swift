@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct AdviceTests {
     private static let consent = "attributes: { marketing: consent }\n"
     private static let list = consent + "cockpit:\n  lists:\n  - name: calls\n"
@@ -31,3 +32,4 @@ import Testing
         }
     }
 }
+#endif

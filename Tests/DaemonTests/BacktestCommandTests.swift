@@ -34,6 +34,7 @@ import Testing
         warnings: [{ name: away, when: 'visits == "other"' }]
         """
 
+    #if SLOW_TESTS
     @Test func importedOrdersCountFromTheDayTheyWerePlaced() throws {
         let rows = orders.enumerated().map { index, order in
             "e\(index),\(order.customer),\(CivilTime.text(order.time)),\(order.cents / 100).\(order.cents / 10 % 10)\(order.cents % 10)\n"
@@ -110,6 +111,7 @@ import Testing
         let run = try runs.rfmd(["backtest", events, "-c", adaptive, "--cut", cut, "--horizon", "90d"], status: status)
         #expect(run.errorText.contains(advice) && run.output.isEmpty, "\(run.errorText)")
     }
+    #endif
 
     @Test func theAdviceForALateCutUsesAConsistentHorizon() throws {
         let message = try runs.rfmd(["backtest", events, "-c", adaptive, "--cut", "2024-12-30"], status: 1).errorText
@@ -130,6 +132,7 @@ import Testing
         #expect(result.warnings == [.init(raised: 6, right: 5, estimated: [])])
     }
 
+    #if SLOW_TESTS
     @Test func aStateGivesTheSameResultAsItsEvents() throws {
         let rules = try runs.configuration(Self.clickRules)
         let state = try runs.state(events, rules)
@@ -211,8 +214,10 @@ import Testing
         }
         #expect((0.85..<1).contains(proposals[1].agreement ?? 0))
     }
+    #endif
 }
 
+#if SLOW_TESTS
 @Suite(
     .enabled(if: SampleOrder.dataFolder != nil, "RFMD_TEST_DATA is not set"),
     .enabled(if: TestMode.isLong, "it is slow: run `make long`"))
@@ -237,3 +242,4 @@ struct BacktestRealDataTests {
         }
     }
 }
+#endif

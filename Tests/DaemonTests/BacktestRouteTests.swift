@@ -8,6 +8,7 @@ import Testing
 @testable import Commands
 @testable import Offline
 
+#if SLOW_TESTS
 @Suite struct BacktestRouteTests {
     private let runner: CustomerQueryRunner
 
@@ -36,3 +37,4 @@ import Testing
         #expect(response.status == status && response.text.contains(value), "\(response.text)")
     }
 }
+#endif

@@ -118,6 +118,7 @@ import Worker
         #expect(try rfmd("query", "--state", "-", input: cut).contains(/^1: .*truncated/))
     }
 
+    #if SLOW_TESTS
     @Test func theReportAndThePageLeaveNothingOnDisk() throws {
         #expect(try rfmd("report", path, "--month", "2025-04").contains("April 2025"))
         #expect(try rfmd("report", path, path).contains("cannot be combined"))
@@ -128,6 +129,7 @@ import Worker
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.url.path)
         #expect(names.sorted() == ["night", "rfmd.yaml", "segments.db", "ticks.db"])
     }
+    #endif
 
     @Test func aStoreCanBeginAsACopyInMemory() throws {
         let file = folder.url("ticks.db").path

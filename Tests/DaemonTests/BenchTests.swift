@@ -9,6 +9,7 @@ import Testing
         try Command.run("env", ["-u", "KAFKA_HOME", try Repository.binary(), "bench"] + arguments)
     }
 
+    #if SLOW_TESTS
     @Test func everyBenchmarkReportsMeasurements() throws {
         let result = try bench(["--customers", "2000", "--events", "100000", "--json"])
         #expect(result.status == 0, "\(result.errorText)")
@@ -49,6 +50,7 @@ import Testing
         let names = result.outputText.split(separator: "\n").compactMap { $0.split(separator: " ").first }
         #expect(names.first == "engine_customers" && names.contains("decode_rate"), "\(names)")
     }
+    #endif
 
     @Test func unknownBenchmarkIsAUsageError() throws {
         let result = try bench(["engines"])

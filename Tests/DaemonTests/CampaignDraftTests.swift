@@ -38,6 +38,7 @@ import Testing
         return rows.reduce(into: [:]) { $0[$1["playbook"] as? String ?? ""] = $1["name"] as? String }
     }
 
+    #if SLOW_TESTS
     @Test func everyEditThatExposesAHoldoutNeedsAConfirmation() throws {
         func expose(_ draft: String) throws {
             let preview = try shop.post(draft, to: "/preview")
@@ -58,6 +59,7 @@ import Testing
         try expose(playbook(#""holdout":"30%","arms":[{"name":"a","to":"falls"},{"name":"b","to":"crm"}]"#))
         try expose(playbook(named: "back", #""to":"crm","holdout":"10%""#))
     }
+    #endif
 
     @Test func aLabelBeginsNoPhaseAndOutlastsItsPlaybook() throws {
         func newPhases(_ settings: String) throws -> [String]? {

@@ -204,6 +204,7 @@ import Testing
         #expect(delete.method == "DELETE" && delete.path == "/v1/campaigns/spring")
     }
 
+    #if SLOW_TESTS
     @Test(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds hillstrom/"))
     func hillstromsExperimentGivesTheReferenceValues() throws {
         var (list, orders) = ("customer id,group\n", "")
@@ -220,4 +221,5 @@ import Testing
         #expect(text.contains("Womens E-Mail compared with the holdout: inconclusive"))
         #expect(text.contains("revenue per customer +0.4244 (-0.0260 to +0.8748)"), "\(text)")
     }
+    #endif
 }

@@ -40,6 +40,7 @@ import Testing
         return try Command.run("sh", ["-c", "\(command.joined(separator: " ")) < '\(file)'"])
     }
 
+    #if SLOW_TESTS
     @Test func usersSignInWithTheirRoles() throws {
         try withCockpit(listen: "127.0.0.1:0") { path, log in
             let found = try #require(log().firstRange(of: #/http://127\.0\.0\.1:\d+/#))
@@ -138,6 +139,7 @@ import Testing
             #expect(try Command.run("curl", request).outputText.contains("WWW-Authenticate: Bearer"))
         }
     }
+    #endif
 
     @Test func commandsThatUseOnlyTheSocketNeedNoSecret() throws {
         var withCredential = ""

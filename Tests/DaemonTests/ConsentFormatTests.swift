@@ -38,6 +38,7 @@ import Testing
         #"{"id":1,"financial_status":"\#(status)","total_price":"5","created_at":DAY,\#(more)}"#
     }
 
+    #if SLOW_TESTS
     @Test(
         arguments: [
             native("purchase", "false", #","amount":"x""#), native("profile", "false", #","occurred_at":"x""#),
@@ -75,6 +76,7 @@ import Testing
         #expect(
             try changes(source.input, setting, records[0], records[1]) == ["entered"] + (source.lifts ? ["left"] : []))
     }
+    #endif
 
     @Test(arguments: ["false", "true", "null"]) func aRowLiftsARefusalOnlyIfItShowsTheChange(before: String) throws {
         let rows = [1, 0].map {
@@ -97,6 +99,7 @@ import Testing
         #expect(refusal.contains("ann@b.org") || output.contains("merged"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["track", "page", "group"], [("", ""), ("", "identity: {}"), (", intake: true", "")])
     func aCallThatIsNoEventStillRefuses(type: String, reader: (option: String, setting: String)) throws {
         let call = Self.call(#""type":"\#(type)","event":"Saved","context":{"traits":{"marketing":false}}"#)
@@ -104,6 +107,7 @@ import Testing
             "format: segment" + reader.option, reader.setting, Self.call(#""event":"Cart Viewed""#), call)
         #expect(found == (type == "group" ? [] : ["entered"]))
     }
+    #endif
 
     @Test func anUnsubscribeFindsAnAddressThatIsNoDeclaredContact() throws {
         let records = [

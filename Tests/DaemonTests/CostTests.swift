@@ -6,8 +6,9 @@ import Testing
 
 private let hasValgrind = FileManager.default.isExecutableFile(atPath: "/usr/bin/valgrind")
 
+#if SLOW_TESTS
 @Suite(
-    .enabled(if: TestMode.isRelease, "the limits apply to the optimised build: run `make test-release`"),
+    .enabled(if: TestMode.isRelease, "the limits apply to the release build: run `make test-release`"),
     .enabled(if: hasValgrind, "counting instructions needs valgrind, which `make` installs"))
 struct CostTests {
     /// A part of the hot path and its limits per event. Each limit is 10 % above the last measured cost.
@@ -134,3 +135,4 @@ struct CostTests {
         return text
     }
 }
+#endif

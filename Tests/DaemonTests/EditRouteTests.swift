@@ -194,6 +194,7 @@ func tag(_ name: String, _ rule: String = "orders_total > 1") -> String {
         #expect(shop.version.playbooks.map(\.name) == ["back"])
     }
 
+    #if SLOW_TESTS
     /// The destination checks `sms` as its own consent, as the usual one, or as one of all. Later it is removed.
     @Test(
         arguments: zip(
@@ -268,6 +269,7 @@ func tag(_ name: String, _ rule: String = "orders_total > 1") -> String {
         try shop.send(HTTPRequest("/v1/campaigns/\(name)/recipients"), expecting: 503)
         #expect(shop.logged.withLock { $0 } == ["梅 POST \(name)"])
     }
+    #endif
 
     @Test func aRevisionIsSearchedForCampaignsOnlyOnce() {
         var revisions = ["a", "b", "c"].map { name in

@@ -61,6 +61,7 @@ import Testing
         expectPlain(log)
     }
 
+    #if SLOW_TESTS
     @Test func aShopsCommandsAndItsLogSpeakOnlyOfWhatItHas() throws {
         try writeConfiguration()
         let verdict = try rfmd("validate")
@@ -103,6 +104,7 @@ import Testing
         #expect(status.contains("\nnot ready: the sender is not running: ") && status.contains(" reload --config "))
         try stop(process)
     }
+    #endif
 
     @Test func aServiceThatIsStartingNeedsNoRepair() {
         let status = DaemonStatus(scrapedAt: 0, metrics: "", readiness: "[-]cockpit failed: it is starting\n")
@@ -110,6 +112,7 @@ import Testing
         #expect(!status.hasStoppedService)
     }
 
+    #if SLOW_TESTS
     @Test func theRepairOfALostLogStopsServeAndRestores() throws {
         try writeConfiguration()
         try stop(try serve(export))
@@ -125,6 +128,7 @@ import Testing
         #expect(plan.contains("Import a new export") && !plan.contains("not where the backup was made"), "\(plan)")
         #expect(!plan.contains("rfm.requests") && !plan.contains("rfm.versions") && !plan.contains("segments.db"))
     }
+    #endif
 
     @Test(arguments: ["backup", "restore", "recount", "fit"]) func theHelpSuitsEveryShop(name: String) throws {
         let help = Help.text(try #require(OptionTable.commands.first { $0.name == name }))
@@ -136,6 +140,7 @@ import Testing
         #expect(["(socket)", "mei"].map(EditsCommand.title(ofAuthor:)) == ["an administrator", "mei"])
     }
 
+    #if SLOW_TESTS
     @Test func aShopFromAnExportTakesOptOutsAndIsToldThatItHasNoCap() throws {
         try writeConfiguration()
         let rows = ["ann", "bo"].map { "\($0)-1,\($0)@example.org,2020-01-15,9.50\n" }
@@ -162,4 +167,5 @@ import Testing
         #expect(log.contains(" serve \(export) --") && log.contains("--currency EUR"), "\(log)")
         try stop(process)
     }
+    #endif
 }

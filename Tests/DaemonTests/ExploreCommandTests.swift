@@ -4,6 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct ExploreCommandTests {
     private struct Order {
         var customer: Int
@@ -249,3 +250,4 @@ import Testing
         #expect(listed.count == 100 && share >= 0.12)
     }
 }
+#endif

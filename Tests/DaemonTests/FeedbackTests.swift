@@ -62,6 +62,7 @@ import Worker
         #expect(!report.contains("marketing refused"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["intake: false", "intake: true"]) func badFeedbackNamesItsField(input: String) throws {
         let long = String(repeating: "x", count: 256)
         for (members, message) in [
@@ -77,6 +78,7 @@ import Worker
         let undated = try validate(input, feedback(#""event_id":"e","campaign":"a","feedback":"sent""#))
         #expect(undated.contains("missing_field: occurred_at"), "\(undated)")
     }
+    #endif
 
     @Test(arguments: ["intake: false", "intake: true"]) func feedbackIsPassedOnAndIsNotActivity(input: String) throws {
         let click = feedback(
@@ -87,6 +89,7 @@ import Worker
         #expect(try !replay(input, [Self.purchase, click], settings: "").events.contains("feedback"))
     }
 
+    #if SLOW_TESTS
     @Test(
         arguments: ["intake: false", "intake: true"],
         [
@@ -109,6 +112,7 @@ import Worker
         }
         #expect(try validate(input, unsubscribe).contains("marketing refused /feedback"))
     }
+    #endif
 
     @Test func theDaemonDatesAnUnsubscribeByItsRecord() throws {
         let version = try version(Self.enabled + "inputs: [{ topic: t }]\n")
@@ -128,6 +132,7 @@ import Worker
         #expect(!isAccepted("opened"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["intake: false", "intake: true"]) func segmentsEmailEventsAreFeedback(input: String) throws {
         for (event, kind) in [
             ("Email Delivered", "sent"), ("Email Opened", "opened"), ("Email Link Clicked", "clicked"),
@@ -140,6 +145,7 @@ import Worker
             #expect(report.contains("campaign 7 /properties/campaign_id"), "\(report)")
         }
     }
+    #endif
 
     @Test func feedbackIsNotRepeatedWithTheNextRecord() throws {
         let sent = feedback(#""event_id":"e",\#(Self.time),"campaign":"spring","feedback":"sent""#)

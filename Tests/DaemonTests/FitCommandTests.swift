@@ -35,6 +35,7 @@ import Testing
         try folder.write(FitCommandTests.head + "warnings: [{ name: w, severity: low, when: \"\(rule)\" }]\n", to: name)
     }
 
+    #if SLOW_TESTS
     @Test func aReplayUsesAFitFromFiles() throws {
         let fit = try rfmd("fit", events, "-c", adaptive, "--horizon", "90d", "-o", path("fit.yaml")).outputText
         for part in ["300 customers", "no order in the next 90 days", "-> high_value", "without sending events"] {
@@ -115,6 +116,7 @@ import Testing
         let fresh = try json(rfmd("whatif", other, "--state", path("fit.snapshot"), "--json"))
         #expect((fresh["fit"] as? [String: Any])?["private"] as? Bool == true)
     }
+    #endif
 
     @Test func mistakesAreRefused() throws {
         let mistakes: [(arguments: [String], status: Int32, message: String)] = [

@@ -172,6 +172,7 @@ import Testing
     private static let subscriber =
         #"{"id":7,"email":"\#(ann)","verified_email":true,"updated_at":DAY,"email_marketing_consent":{"state":"subscribed"}}"#
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ([order(), webhook("pending"), order()], "unknown"), ([webhook("pending"), order()], "unknown"),
         ([order(state: "pending"), order()], "unknown"), ([order(), webhook("not_subscribed")], "granted"),
@@ -188,6 +189,7 @@ import Testing
     func shopifysStatesAndItsBox(records: [String], expected: String) throws {
         #expect(try consents("shopify", records).last == expected)
     }
+    #endif
 
     @Test func anOrderUpdateConfirmsAsOfItsOwnTime() throws {
         let update = Self.order(state: "subscribed")
@@ -213,6 +215,7 @@ import Testing
 
     private static func accountsOrder(_ traits: String) -> String { call(traits, user: true, type: completed) }
 
+    #if SLOW_TESTS
     /// An account that has agreed would lose its grant if its address changed.
     @Test(
         arguments: [
@@ -229,6 +232,7 @@ import Testing
     func onlyTheOwnersAnonymousCallCounts(story: ([String], String), visitors: String) throws {
         #expect(try consents("rudderstack", story.0, settings: "identity: {}\n\(visitors)").last == story.1)
     }
+    #endif
 
     @Test(arguments: [([link, ownSignUp], "granted"), ([ownSignUp, link], "granted"), ([signUp, link], "unknown")])
     func anAccountsIDCanBeItsAddress(records: [String], expected: String) throws {
@@ -236,6 +240,7 @@ import Testing
         #expect(try consents(of: Self.ann, "rudderstack", records).last == expected)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["", "visitors: { keep: 30d }"], ["marketing", "sms_offers"])
     func anAccountWithOlderOrdersTakesNoSignUp(visitors: String, consent: String) throws {
         let order = Self.accountsOrder("")
@@ -248,6 +253,7 @@ import Testing
         #expect(try result(elsewhere, signUp, Self.link) == "unknown")
         #expect(try result(signUp, order) == "granted")
     }
+    #endif
 
     @Test(arguments: ["", "visitors: { keep: 30d }"]) func anAccountWithOlderOrdersTakesNoSignUpByPhone(
         visitors: String
@@ -265,6 +271,7 @@ import Testing
         #expect(try result(signUp, order.replacing("1234567", with: "7654321")) == "granted")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [(bea, "granted"), (ann, "refused")], ["", "visitors: { keep: 30d }"])
     func anAnonymousUnsubscribeRefusesOnlyItsAddress(story: (String, String), visitors: String) throws {
         let unsubscribe = Self.call(
@@ -274,6 +281,7 @@ import Testing
         #expect(try consents("rudderstack", records, settings: settings).last == story.1)
         #expect(try consents(of: "8", "rudderstack", records, settings: settings).last != story.1)
     }
+    #endif
 
     /// Both faults leave somebody without a message, and send none to anybody who has not agreed (decision 0079).
     @Test func aStrangersStatementsStayWithTheStranger() throws {

@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct GuestOverviewTests {
     /// Each day has 30 orders of 100. In April, ten of them come from guests. From May on, all have a customer.
     @Test func guestsWhoLogInAreNoGrowth() throws {
@@ -23,3 +24,4 @@ import Testing
         #expect(["revenue", "revenue_before", "growth"].map { guests[$0] as? Double } == [0, 30_000, 0])
     }
 }
+#endif

@@ -26,6 +26,7 @@ import Testing
         return (imported.map { ImportedFiles.commandLine($0.options) }, screen)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("europe/london", "£", "--zone Europe/London --currency GBP"),
         (" new york ", "usd", "--zone America/New_York --currency USD"),
@@ -36,6 +37,7 @@ import Testing
         #expect(result.options == options, "\(result.screen)")
         #expect(result.screen.contains("To skip these questions next time, add \(options)\n"))
     }
+    #endif
 
     @Test func eachUnknownConsentIsAskedAbout() throws {
         let rows = ["A", "B", "C"].enumerated().map { "\($0 + 1),2025-09-14,k\($0),30.00,\($1)\n" }.joined()

@@ -29,6 +29,7 @@ import TextIO
         }.joined()
     }
 
+    #if SLOW_TESTS
     @Test func theFileIsValidAndKeepsTheStateBesideIt() throws {
         let path = folder.url("a $HOME \"#: b/new/shop.yaml").path
         let result = try rfmd("init", path, "--currency", "gbp", "--zone", "Europe/London", "--topic", "orders")
@@ -59,6 +60,7 @@ import TextIO
         let routes = try configuration.receiveRoutes().map { [$0.path, $0.topic, $0.kind.rawValue] }
         #expect(routes == [["/\(format)", "hooks", format]])
     }
+    #endif
 
     @Test func theServicesRouteUsesACredential() {
         let draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "shopify")
@@ -96,6 +98,7 @@ import TextIO
         #expect(try String(contentsOfFile: path, encoding: .utf8) == "mine\n")
     }
 
+    #if SLOW_TESTS
     @Test(
         arguments: [
             (["--brokers", "127.0.0.1:1"], 1, "cannot connect to 127.0.0.1:1: Connection refused"),
@@ -112,6 +115,7 @@ import TextIO
         #expect(result.status == status && result.errorText.contains(message), "\(result.errorText)")
         #expect(!FileManager.default.fileExists(atPath: path))
     }
+    #endif
 
     @Test func standardOutputHoldsOnlyTheConfigurationOrTheSchema() throws {
         let configuration = try Configuration.load(
@@ -134,6 +138,7 @@ import TextIO
 
     // MARK: Files without Kafka
 
+    #if SLOW_TESTS
     @Test(arguments: [("", "USD"), ("# nothing\n", "USD"), ("money: { currency: GBP }\n", "GBP")])
     func filesNeedNoKafkaAndNoInputs(text: String, currency: String) throws {
         let configuration = try folder.write(text, to: "rfmd.yaml")
@@ -150,6 +155,7 @@ import TextIO
         // Programs parse replay's standard error, so the next step is suggested only at a terminal.
         #expect(!results[0].errorText.contains("Next:"))
     }
+    #endif
 
     @Test(arguments: [["validate"], ["run"], ["cockpit"], ["query"], ["replay", "--topic", "t"], ["fit", "--list"]])
     func commandsThatUseKafkaStillRequireBrokersAndInputs(arguments: [String]) throws {

@@ -241,11 +241,13 @@ import Testing
         )
     }
 
+    #if SLOW_TESTS
     @Test func alertRulesPassPromtoolTests() throws {
         let folder = Repository.root.appending(path: "docs/alerts").path()
         #expect(try Promtool.run(["check", "rules", "\(folder)/rfmd.rules.yml"]) == "")
         #expect(try Promtool.run(["test", "rules", "\(folder)/rfmd.rules.test.yml"]) == "")
     }
+    #endif
 
     @Test func manualDocumentsEveryMetricAndAlert() throws {
         let page = try Repository.text("docs/metrics.md")

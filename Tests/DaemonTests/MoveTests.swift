@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 import Worker
 
+#if SLOW_TESTS
 @Suite struct MoveTests {
     private let folder: TemporaryFolder
     private let customers = (1...12).map { "c\($0)" }
@@ -96,3 +97,4 @@ import Worker
         #expect(try rfmd(config, "recount", "--keep-orders").contains("kept: 12 orders"))
     }
 }
+#endif

@@ -66,6 +66,7 @@ import Testing
         return String(try #require(lines.last).dropFirst(2))
     }
 
+    #if SLOW_TESTS
     @Test func suggestedCommandsWorkAsPrinted() throws {
         try saveState()
         let cases: [(arguments: [String], next: String)] = [
@@ -92,6 +93,7 @@ import Testing
         #expect(try shell(try suggestion(run)).status == 0)
         #expect(try rfmd(["explain", "--state", state, "no@example.org"]).errorText.contains("search for the address"))
     }
+    #endif
 
     @Test func aCommandNamesTheConfigurationOfTheUnits() {
         let defaults = "RFMD_CONFIG=/old.yaml\nRFMD_CONFIG=\"/srv/my shop.yaml\"\n# RFMD_CONFIG=/not.yaml\nRFMD_OPTS=\n"
@@ -104,6 +106,7 @@ import Testing
         #expect(invocation.otherShopAdvice(unitsConfig: path) == nil)
     }
 
+    #if SLOW_TESTS
     @Test func outputForProgramsGetsANextStepOnlyAtATerminal() throws {
         try saveState()
         for arguments in [
@@ -115,6 +118,7 @@ import Testing
             #expect(try atTerminal(arguments).contains("Next: "), "\(arguments)")
         }
     }
+    #endif
 
     @Test func aTableFromAStateFileNamesItsTime() throws {
         let examples = Repository.root.appending(path: "docs/examples").path()
@@ -135,6 +139,7 @@ import Testing
         #expect(try rfmd(["validate", configuration, "--acls", "--sample", "-"]).status == 64)
     }
 
+    #if SLOW_TESTS
     @Test(
         .disabled(if: NextStepTests.hasDefaultConfiguration, "the default file would apply"),
         arguments: [
@@ -152,6 +157,7 @@ import Testing
         _ = try folder.write("", to: "rfmd.yaml")
         #expect(try rfmd(words).errorText.contains("--config ./rfmd.yaml"))
     }
+    #endif
 
     @Test(.disabled(if: NextStepTests.hasDefaultConfiguration, "the default file would apply"))
     func whatIfAsksForTheRunningConfiguration() throws {
@@ -176,6 +182,7 @@ import Testing
         #expect(try !rfmd(["cockpit", "lnik"]).errorText.contains("explore"))
     }
 
+    #if SLOW_TESTS
     @Test func theCockpitShowsItsLinkOnlyAtATerminal() throws {
         let arguments = ["cockpit", "-c", configuration]
         #expect(try atTerminal(arguments, until: "sign in:\r\n  http://127.0.0.1:").contains("sign in:\n  http://"))
@@ -188,6 +195,7 @@ import Testing
         _ = try cockpit.waitForExit()
         #expect(try !String(contentsOf: log, encoding: .utf8).contains("sign in:"))
     }
+    #endif
 
     @Test func theCockpitNamesTheKeysOfPathsThatItCannotUse() throws {
         let path = try folder.write(

@@ -48,6 +48,7 @@ import Testing
             + "\n"
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 1...3) func exploreAgreesWithReplayOnMovesMergesAndErasures(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         var lines = ""
@@ -84,6 +85,7 @@ import Testing
         try #require(expected.status == 0, "\(expected.errorText)")
         #expect(try rfmd("backtest -c shop.yaml events.ndjson").outputText == expected.outputText)
     }
+    #endif
 
     @Test func anEventMovesAnExportedOrder() throws {
         _ = try folder.write("Order ID,Customer ID,Date,Total,Currency\no4,c1,\(time(0)),5.00,USD\n", to: "orders.csv")

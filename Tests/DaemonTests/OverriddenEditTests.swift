@@ -46,6 +46,7 @@ import Worker
         OverrideChanges(try #require(shop.published).edits, under: try write(text))
     }
 
+    #if SLOW_TESTS
     @Test func aCopiedEditOutlastsAForgottenReload() throws {
         try shop.post(tier(7))
         shop.shards.start([try EditedShop.replay(file(threshold: 7))])
@@ -83,6 +84,7 @@ import Worker
         try shop.post(#""undo":4"#)
         #expect(shop.threshold == "orders_total >= 7")
     }
+    #endif
 
     @Test func restoringTheFileBringsALadderBackAndSaysSo() throws {
         try shop.post(tier(7))
@@ -141,10 +143,12 @@ import Worker
         #expect(try overridden().count == Limits.playbooks - 1 && shop.version.playbooks.count == Limits.playbooks)
     }
 
+    #if SLOW_TESTS
     @Test func anOverriddenEditStaysListedWhenItsRevisionIsOld() throws {
         try shop.post(tier(7))
         try reload(file(threshold: 6))
         for number in 0..<50 { try shop.post(change("pause", "back", number % 2 == 0 ? "{}" : "null")) }
         #expect(try !shop.states().contains("overridden") && overridden() == ["tier"])
     }
+    #endif
 }

@@ -109,6 +109,7 @@ import Testing
         #expect(counts["conversion"] as? Double == 0)
     }
 
+    #if SLOW_TESTS
     @Test func reachAgreesWithThePrintedEventsAndWithWhatIf() throws {
         let replayed = try replay(Self.largeShop, proposed)
         let day = CivilTime.millisecondsPerDay
@@ -163,6 +164,7 @@ import Testing
         #expect(exact.estimates == [] && sampled.estimates == [.sample])
         #expect(sampled.conversion != exact.conversion && abs(sampled.entered - exact.entered) < exact.entered / 5)
     }
+    #endif
 
     @Test func whatIfDescribesTheReach() throws {
         _ = try replay(Self.smallShop, plain)
@@ -176,6 +178,7 @@ import Testing
         #expect(text.contains(expected), "\(text)")
     }
 
+    #if SLOW_TESTS
     @Test func aSavedStateKeepsWaitsActionsAndEntries() throws {
         _ = try replay(Self.smallShop, proposed)
         func rows(_ customer: String, _ key: String, _ columns: String...) throws -> [[String]] {
@@ -225,4 +228,5 @@ import Testing
         let counts = try reach(try rfmd("whatif", "--json", "--state", state, fitted).outputText)[0]
         #expect(counts["estimated"] as? [String] == ["fit"] && counts["entered"] as? Int ?? 0 > 0)
     }
+    #endif
 }

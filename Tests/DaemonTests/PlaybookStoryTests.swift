@@ -69,6 +69,7 @@ import Testing
         #expect(try replay(yaml, start) == [placed == "01-19" ? "02-19 win_back" : "02-22 win_back"])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["jdbc", "debezium, intake: true"]) func aBasketIsNoPendingOrder(format: String) throws {
         func actions(after status: String) throws -> [String] {
             let rows = [(10, #""status":"paid""#), (31, status)].map {
@@ -80,6 +81,7 @@ import Testing
         #expect(try actions(after: #""status":"draft""#) == ["02-02 win_back"])
         #expect(try actions(after: #""status":"pending""#) == ["03-03 win_back"])
     }
+    #endif
 
     @Test func aNewAccountsPendingOrderPostponesTheGuestsWinBack() throws {
         let records = [order("01-01", by: "a@b.org"), order("01-22", "pending", #","also":["a@b.org"]"#)]

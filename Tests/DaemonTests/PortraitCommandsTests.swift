@@ -52,6 +52,7 @@ import Testing
         #expect(dated.outputText.split(separator: "\n").count == 2, "\(dated.errorText)")
     }
 
+    #if SLOW_TESTS
     @Test func exploreDeclaresWhatItFindsAndEndsAtTheLastOrder() throws {
         let explorer = try RunningExplorer(
             "$RFMD explore orders.csv --customers customers.csv --column region=Gebiet", in: folder.url)
@@ -72,4 +73,5 @@ import Testing
         #expect(both.log.contains("Among them: 1 prospect without an order"))
         #expect(try count(both, #"customer.city == "Bonn" && orders(90d, channel == "app") == 1"#) == 1)
     }
+    #endif
 }

@@ -63,12 +63,14 @@ import Testing
         try CustomerQueryRunner(SavedState.read(state)).send(HTTPRequest(path, post: Array(text.utf8)))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["/v1/whatif", "/v1/fit", "/v1/backtest", "/v1/suggest"])
     func aWholeFileGivesTheResultOfItsRules(path: String) throws {
         let whole = try post(Self.deployment + Self.ladder("2"), to: path)
         #expect(whole.status == 200, "\(whole.text)")
         #expect(try whole.text == post(Self.playbook + Self.ladder("2"), to: path).text)
     }
+    #endif
 
     /// A default must not apply either, because the operator's variable may have another value.
     @Test(arguments: ["${PATH}", "$PATH", "${PATH:-2}"])
@@ -79,6 +81,7 @@ import Testing
         #expect(response.status == 422 && response.text.contains(advice), "\(response.text)")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [["whatif"], ["fit", "--output", "-", "--config"], ["backtest", "--config"]])
     func commandsResolveTheFileThemselves(command: [String]) throws {
         let format = "events: [{ type: click, fields: { customer_id: /buyer, occurred_at: /at } }]\n"
@@ -92,4 +95,5 @@ import Testing
         }
         #expect(try output(Self.deployment + Self.ladder("${TWO}")) == output(Self.playbook + Self.ladder("2")))
     }
+    #endif
 }

@@ -42,6 +42,7 @@ import Testing
             "\(memory.errorText)")
     }
 
+    #if SLOW_TESTS
     /// When the process runs out of memory, it prints one line and is terminated by a signal. The second case uses the
     /// systemd unit's environment.
     @Test(arguments: ["", "SWIFT_BACKTRACE=enable=no"]) func aCrashPrintsNoStackTrace(environment: String) throws {
@@ -56,4 +57,5 @@ import Testing
         #expect(!crash.errorText.contains("Backtrace") && !crash.errorText.contains("Thread 0"), "\(crash.errorText)")
         #expect(lines.last.flatMap { Int($0) }.map { $0 > 128 } == true, "\(crash.errorText)")
     }
+    #endif
 }

@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct ReceiverProcessTests {
     private func run(_ scenario: String, in file: String = "service", python: String = "python3") throws {
         let script = Repository.root.appending(path: "Tests/Receive/\(file).py").path
@@ -30,3 +31,4 @@ import Testing
         try run(scenario, in: "spool", python: Self.python)
     }
 }
+#endif

@@ -14,6 +14,7 @@ import Testing
 @testable import Daemon
 @testable import Reporting
 
+#if SLOW_TESTS
 @Suite final class RefusalTests {
     private let shop: EditedShop
     private let phrases: [(key: Substring, pattern: Regex<AnyRegexOutput>)]
@@ -127,3 +128,4 @@ import Testing
         expect("consent", "falls", in: try set("playbook", ["p"], playbook(to: "falls")))
     }
 }
+#endif

@@ -38,6 +38,7 @@ import Worker
         }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("instance: a", "instance: c", "instance"), ("b:9092", "b:9093", "kafka.bootstrap"),
         ("client.rack: x", "client.rack: y", "kafka.properties"),
@@ -50,6 +51,7 @@ import Worker
         let keys = try load([(old, new)]).keysRequiringRestart(after: load([]))
         #expect(keys.count == 1 && keys[0].hasPrefix(key), "\(keys)")
     }
+    #endif
 
     @Test func aDaemonThatCanAddInputsStillNeedsARestartForOtherChanges() throws {
         func keys(_ changes: (String, String)...) throws -> [String] {

@@ -21,6 +21,7 @@ import Testing
             try Repository.binary(), ["replay", "--config", configuration] + arguments, input: Data(input.utf8))
     }
 
+    #if SLOW_TESTS
     @Test func anyLineEndingAndEmptyLinesAreAccepted() throws {
         let text = ReplayCommandTests.line
         let variants = [text, String(text.dropLast()), text.replacing("\n", with: "\r\n"), "\n\n" + text + "\n"]
@@ -46,6 +47,7 @@ import Testing
         let errors = try replay("-", input: orders.joined()).errorText
         #expect(errors.contains("actions wait, because no order came for unusually long"), "\(errors)")
     }
+    #endif
 
     /// Some editors start a UTF-8 file with a byte order mark.
     @Test func byteOrderMarkBeforeTheFirstEventIsSkipped() throws {
@@ -55,6 +57,7 @@ import Testing
         #expect(marked.errorText == plain.errorText, "\(marked.errorText)")
     }
 
+    #if SLOW_TESTS
     /// Editors, shells and web pages produce these variants of a file.
     @Test(arguments: [
         "UTF-16LE", "UTF-16BE", "CR", "blanks", "comma", "key", "object as key", "all console consumer fields",
@@ -132,6 +135,7 @@ import Testing
             "bash", ["-c", advice.replacing("rfmd ", with: "'\(try Repository.binary())' ")])
         #expect(converted.errorText.contains("\"accepted\":1,"), "\(converted.errorText)")
     }
+    #endif
 
     @Test func severalInputsAreMergedByEventTime() throws {
         let two = try folder.write(
@@ -224,6 +228,7 @@ import Testing
         )
     }
 
+    #if SLOW_TESTS
     @Test func overlongLineIsReportedAndNoStateIsWritten() throws {
         let path = try folder.write(
             ReplayCommandTests.line + String(repeating: "x", count: Limits.replayLineBytes + (1 << 18) + 1), to: "long")
@@ -232,6 +237,7 @@ import Testing
         #expect(result.errorText.contains("'\(path)', line 2, is longer than"), "\(result.errorText.prefix(400))")
         #expect(!FileManager.default.fileExists(atPath: folder.url("state").path))
     }
+    #endif
 
     @Test func unreadableFileIsReportedBeforeAnyRecordIsApplied() throws {
         let events = try folder.write(ReplayCommandTests.line, to: "events")

@@ -29,6 +29,7 @@ import Testing
 
     private var source: [String] { [orders, "--currency", "USD", "--zone", "UTC"] }
 
+    #if SLOW_TESTS
     @Test func theReportGoesToStandardOutputOrToAFile() throws {
         let run = try report(source)
         #expect(run.status == 0 && run.outputText.hasPrefix("<!doctype html>"), "\(run.errorText)")
@@ -76,6 +77,7 @@ import Testing
             #expect(run.status == status && run.errorText.contains(message) && run.outputText == "", "\(run.errorText)")
         }
     }
+    #endif
 
     @Test func theMailHasThePageAsItsBodyAndAsAnAttachment() throws {
         let program = try folder.write("#!/bin/sh\necho \"$@\" > \"$0.sent\"\ncat >> \"$0.sent\"\n", to: "sendmail")

@@ -4,6 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite(.enabled(if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil, "set RFMD_TEST_DATA"))
 struct RetailOverviewTests {
     private struct Expected: Decodable {
@@ -97,3 +98,4 @@ struct RetailOverviewTests {
         #expect(report.contains("from guest orders, and") && report.contains("With them, revenue was"))
     }
 }
+#endif

@@ -133,6 +133,7 @@ import Testing
         try wait(for: "the process to exit") { try daemonInTerminal.output().contains("code=stopped\n") }
     }
 
+    #if SLOW_TESTS
     /// Outside a terminal, SIGHUP requests a configuration reload, and `rfmd reload` receives the result.
     @Test func hangupDoesNotStopAService() throws {
         let path = try configuration("127.0.0.1:1")
@@ -151,6 +152,7 @@ import Testing
                 "restart it"))
         #expect(try cockpit.stop() == 0)
     }
+    #endif
 
     /// The reload signal would terminate many other programs.
     @Test func reloadDoesNotSignalOtherPrograms() throws {
@@ -180,7 +182,7 @@ import Testing
             of: "/bin/sh")
         try running.await("code=brokers_unreachable")
         running.child.signal(SIGHUP)
-        // Each response takes one look at the signals, so rfmd has acted on the first signal before the second response.
+        // rfmd checks for signals once per response, so it has acted on SIGHUP before the second one.
         for _ in 1...2 { try expectResponse(toReloadOf: String(running.child.pid)) }
         #expect(running.child.process.isRunning)
         #expect(try running.stop() == 0)
@@ -211,6 +213,7 @@ import Testing
         #expect(try running.output().contains("code=stopped\n"))
     }
 
+    #if SLOW_TESTS
     /// Stops the demo both at its start and while it is processing records.
     @Test(arguments: ["These are a few of the events", "(caused by an event)"])
     func demoStopsPromptlyAtAnyStage(text: String) throws {
@@ -229,6 +232,7 @@ import Testing
             "\(line)")
         #expect(demo.outputText.contains("one day every 100 ms for 2 s."))
     }
+    #endif
 }
 
 /// Listens on a loopback port and never calls `accept`.

@@ -24,6 +24,7 @@ import Testing
 
     private func rfmd(_ arguments: String...) throws -> Command { try Command.run(try Repository.binary(), arguments) }
 
+    #if SLOW_TESTS
     @Test func snapshotQueriesMatchTheNDJSONDump() throws {
         let (state, text) = (try saveState("all.snapshot"), try saveState("all.ndjson"))
         let lines = try String(contentsOfFile: text, encoding: .utf8)
@@ -50,6 +51,7 @@ import Testing
                 "all.ndjson", "all.snapshot",
             ])
     }
+    #endif
 
     @Test func aListIsDeliveredFromAStateFile() throws {
         let configuration = try folder.write(
@@ -63,6 +65,7 @@ import Testing
         #expect(run.status == 0 && run.outputText.hasPrefix("2 customers: "), "\(run.errorText)")
     }
 
+    #if SLOW_TESTS
     @Test func longListIsSortedAndLimited() throws {
         let events = (1...100_002).map {
             #"{"type":"purchase","event_id":"e","customer_id":"c\#($0)","amount":\#($0),"occurred_at":"2026-01-01T00:00:00Z"}"#
@@ -79,6 +82,7 @@ import Testing
                 "the maximum is 100000"))
         #expect(try rfmd("query", "--state", state, "--csv").output.count { $0 == 0x0A } == 100_003)
     }
+    #endif
 
     /// `rfmd whatif` refuses a change of currency, because a reload of the daemon would reject it too.
     @Test func anotherCurrencyIsRefused() throws {

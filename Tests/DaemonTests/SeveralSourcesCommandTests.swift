@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct SeveralSourcesCommandTests {
     private let folder: TemporaryFolder
     private let now = Int(Date().timeIntervalSince1970) - 600
@@ -92,3 +93,4 @@ import Testing
         }
     }
 }
+#endif

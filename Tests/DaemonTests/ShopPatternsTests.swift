@@ -28,6 +28,7 @@ import Testing
         ("several-ids-for-one-customer", row(2, customer: 8, #","email":"Ann@example.com""#)),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: patterns) func applyingTheSuggestedLineRemovesTheAdvice(section: String, record: String) throws {
         let records = [ShopPatternsTests.row(1, #","email":"ann@example.com""#), record]
         let output = try validate("format: debezium", records)
@@ -40,6 +41,7 @@ import Testing
         let corrected = try validate("format: debezium, \(isField ? "fields: { \(line) }" : line)", records)
         #expect(!corrected.contains("docs/mapping.md#"), "\(corrected)")
     }
+    #endif
 
     @Test(arguments: ["format: debezium", "format: debezium, intake: true"])
     func aSkippedDeletionIsPointedOut(input: String) throws {

@@ -183,6 +183,7 @@ private let scenarios: [ShopScenario] = [
         raised: ["ida 2025-04-11T10:00:00.001Z", "jon 2025-04-06T10:00:00.001Z"]),
 ]
 
+#if SLOW_TESTS
 @Suite struct ShopScenarioTests {
     @Test(arguments: scenarios)
     func scenarioProducesTheExpectedCustomers(scenario: ShopScenario) throws {
@@ -237,3 +238,4 @@ private let scenarios: [ShopScenario] = [
         var warning: String?
     }
 }
+#endif

@@ -37,6 +37,7 @@ import Worker
         }
     }
 
+    #if SLOW_TESTS
     @Test func aRunningDaemonIsShown() throws {
         let config = try configuration("http: { listen: \"127.0.0.1:\(try reservePort())\" }")
         // No broker responds, so the daemon waits and reports that it is not ready.
@@ -61,6 +62,7 @@ import Worker
         #expect((object["records_total"] as? [String: Int])?["accepted"] == 0)
         #expect(try top(config).contains("not ready: brokers failed"))
     }
+    #endif
 
     /// Runs `rfmd top` in a pseudo-terminal, quits it with `q`, and returns its output.
     private func top(_ config: String) throws -> String {

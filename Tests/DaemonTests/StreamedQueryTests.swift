@@ -49,6 +49,7 @@ import Testing
         #expect(run.status == 1 && !run.errorText.contains("Discard"), "\(run.errorText)")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [true, false]) func onlyACompleteListIsDelivered(isComplete: Bool) throws {
         let run = try query("--list all --deliver", last: isComplete ? .end : .aborted)
         #expect(run.status == (isComplete ? 0 : 1), "\(run.errorText)")
@@ -61,4 +62,5 @@ import Testing
             .dropLast()
         #expect(attachment.map { Data(base64Encoded: $0.joined()) ?? Data() } == table)
     }
+    #endif
 }

@@ -4,6 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite(.enabled(if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil, "set RFMD_TEST_DATA"))
 struct SupermarketOverviewTests {
     /// In the last 90 days, store 34280 opened and store 415 grew 67-fold, while stores 361 and 354 fell by 52 % and 99 %.
@@ -25,3 +26,4 @@ struct SupermarketOverviewTests {
         #expect(stores("causes") == ["34280", "415"] && stores("from") == ["361", "354"])
     }
 }
+#endif

@@ -116,6 +116,7 @@ import Worker
         #expect(refused.status == 1 && refused.errorText.contains("a partitioner that rfmd does not recognise"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["{\"n\":", "null", "[{}]", "too large"])
     func aBadLineEndsTheInputAndTheErrorSaysWhereToGoOn(line: String) throws {
         let bad = line == "too large" ? "{\"n\":\"\(String(repeating: "x", count: 5 << 20))\"}" : line
@@ -142,6 +143,7 @@ import Worker
         appender.signal(SIGTERM)
         #expect(try appender.waitForExit() == 1 && shop.text("errors").contains("Lines 1 to 2 were stored"))
     }
+    #endif
 
     // MARK: Reading
 

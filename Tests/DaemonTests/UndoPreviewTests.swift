@@ -27,6 +27,7 @@ import Worker
         return undo["restores"] as? Bool == true ? "restores" : undo["reason"] as? String
     }
 
+    #if SLOW_TESTS
     @Test func anEditIsLateOnlyAfterTheShardsHaveRunItForADay() throws {
         let shards = FollowedShards()
         shards.start([try EditedShop.replay(EditedShop.text)])
@@ -44,6 +45,7 @@ import Worker
             #expect(try outlook(ofUndoing: 1, shards) == expected)
         }
     }
+    #endif
 
     @Test func theLogExplainsTheOtherReasons() throws {
         let renamed = #"{"trigger":{"ladder":"tier","to":"top"},"to":"crm","label":"VIP","cost":"2"}"#

@@ -80,6 +80,7 @@ private let declarations = """
         ),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: inputs.keys.sorted(), ["", "identity: {}"])
     func bothReadersKnowAnonymousIDs(input: String, identity: String) throws {
         let (shared, own) = try #require(Self.inputs[input])
@@ -104,6 +105,7 @@ private let declarations = """
         #expect(try ids(records, yaml, with: #""event_id":"""#).isEmpty)
         #expect(try ids(records, yaml, with: "v-none").isEmpty && ids(records, yaml, with: "merged").isEmpty)
     }
+    #endif
 
     @Test(arguments: [1, 40], ["", "limits: { customers_per_shard: 2 }"])
     func aRefusalOutlivesTheVisitorAndTheirLimit(days: Int64, limits: String) throws {

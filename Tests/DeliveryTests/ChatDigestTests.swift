@@ -111,6 +111,7 @@ private typealias S = ChatSamples
         #expect(text.contains("1. worst: ") && text.contains("2. timer: ") && !text.contains("3. "))
     }
 
+    #if SLOW_TESTS
     @Test func aFloodGivesAShortDigest() throws {
         let events = (0..<200_000).lazy.map {
             S.move("c\($0)", "high_value", "potential", ladder: "l\($0 % 50_000)", spend: "\($0).00")
@@ -120,6 +121,7 @@ private typealias S = ChatSamples
         #expect(text.contains("\n1. c199999: ") && text.contains("\n10. c199990: "))
         #expect(text.split(separator: "\n").count == 23)
     }
+    #endif
 
     @Test func alertsAndOneCustomersChangesAreBounded() throws {
         let text = try S.text(

@@ -173,6 +173,7 @@ import Worker
         #expect(try FileManager.default.contentsOfDirectory(atPath: folder.url.path) == ["rfmd.yaml"])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("lsit", "unknown subcommand"), ("show erp", "expected show NAME NUMBER"),
         ("show erp x", "not a message number"),
@@ -186,6 +187,7 @@ import Worker
         let result = try deliver(line.split(separator: " ").map(String.init))
         #expect(result.status == 64 && result.errorText.contains(message), "\(result.errorText)")
     }
+    #endif
 
     @Test func theTestSubcommandReportsTheReceiversVerdict() throws {
         let receiver = try HTTPServer(at: try #require(ListenAddress("127.0.0.1:0")), .init(acceptsPosts: true)) {

@@ -205,6 +205,7 @@ private struct BuiltRequest {
         #expect(try BuiltRequest(.klaviyo, Array(repeating: change(), count: 1_001)).included == Array(0..<1_000))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: zip(marketingKinds, [5_000_000, 500_000, 500_000, 4_000_000]))
     func batchesRespectTheSizeLimit(kind: KindName, limit: Int) throws {
         let large = change(customer: String(repeating: "客", count: limit / 30), sendsEvent: false)
@@ -214,6 +215,7 @@ private struct BuiltRequest {
         #expect(
             try BuiltRequest(kind, [change(customer: String(repeating: "x", count: limit)), change()]).included == [0])
     }
+    #endif
 
     @Test func onlyMarketingKindsKeepProfilesAndHaveIdentifiers() {
         #expect(KindName.allCases.filter { !$0.identifiers.isEmpty } == marketingKinds)

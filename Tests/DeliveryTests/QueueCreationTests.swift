@@ -5,6 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct QueueCreationTests {
     @Test func everyThreadOpensAQueueThatAnotherIsCreating() throws {
         let folder = try TemporaryFolder()
@@ -18,3 +19,4 @@ import Testing
         #expect(failures.withLock { $0 } == [])
     }
 }
+#endif

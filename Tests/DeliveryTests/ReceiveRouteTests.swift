@@ -151,6 +151,7 @@ import Testing
         #expect(post(mapped, sent) == [Self.body, "x-event=e"])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("path: /a", "path: a", "a path such as"), ("path: /a, ", "", "path: is required"),
         ("kind: shopify", "kind: shopfy", "did you mean 'shopify'"), ("secrets:", "secret:", "did you mean 'secrets'"),
@@ -172,6 +173,7 @@ import Testing
         let text = error.problems.map(\.description).joined()
         #expect(text.contains(message) && !text.contains("hunter2"), "\(text)")
     }
+    #endif
 
     @Test func aRouteWithoutItsSecretOnlyCausesWarnings() throws {
         let route = "path: /a, topic: renamed, kind: shopify, secrets: "

@@ -11,6 +11,7 @@ private func answer(_ status: Int, _ body: String = "") -> (outcome: WebPool.Out
 @Suite struct RejectedMessageTests {
     private static let success = #"{"errcode":0,"message":"success"}"#
 
+    #if SLOW_TESTS
     @Test(arguments: [(400, 1, 0), (400, 40, 0), (422, 3, 0), (400, 40, 30)])
     func aWrongSecretLosesAndReordersNothing(status: Int, customers: Int, worksFor: Int) throws {
         let simulation = try SenderSimulation()
@@ -34,6 +35,7 @@ private func answer(_ status: Int, _ body: String = "") -> (outcome: WebPool.Out
         #expect(taken.sorted() == Array(0..<120) && simulation.sender?.pause == nil)
         #expect(Dictionary(grouping: taken) { $0 % customers }.values.allSatisfy { $0 == $0.sorted() })
     }
+    #endif
 
     @Test func aSecretThatIsRightOnlyBrieflyLosesNothing() throws {
         let simulation = try SenderSimulation()
@@ -70,6 +72,7 @@ private func answer(_ status: Int, _ body: String = "") -> (outcome: WebPool.Out
         #expect(counts.done == 3 && counts.refused == 1 && simulation.sender?.pause == nil, "\(counts)")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [KindName.klaviyo, .customerio, .segment, .braze, .wecom])
     func aReceiverThatRejectsEverythingLosesNothing(kind: KindName) throws {
         let simulation = try SenderSimulation(kind: kind)
@@ -86,6 +89,7 @@ private func answer(_ status: Int, _ body: String = "") -> (outcome: WebPool.Out
         #expect(rejected < 260 && simulation.requests.count - rejected < 20)
         #expect(!simulation.bodies.contains { $0.contains(Destination.sampleCustomer) })
     }
+    #endif
 
     @Test(arguments: [KindName.klaviyo, .customerio, .segment, .braze])
     func aMarketingSystemsBadMessageIsSetAsideWithoutAPause(kind: KindName) throws {

@@ -150,6 +150,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(simulation.requests.count == 2)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 1...20 as ClosedRange<UInt64>)
     func crashesAndFaultsLoseAndReorderNothing(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
@@ -187,6 +188,7 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
             #expect(numbers == numbers.sorted())
         }
     }
+    #endif
 
     @Test func restartsDoNotBypassTheRateLimit() throws {
         let simulation = try SenderSimulation(rate: 2)

@@ -115,12 +115,14 @@ import Testing
         #expect(try post(pool, "\(server.url)/drop").name == "unanswered")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["stall", "drop", "half"]) func incompleteResponseIsUnanswered(action: String) throws {
         let server = try Server()
         let pool = pool { if action == "stall" { $0.timeoutMilliseconds = 1_000 } }
         #expect(try post(pool, "\(server.url)/\(action)").name == "unanswered")
         try wait(for: "the request") { server.received.count == 1 }
     }
+    #endif
 
     /// The server dies on the second request. libcurl retries the request on a new connection, and reports only that
     /// the new connection was refused. The request must still count as sent.

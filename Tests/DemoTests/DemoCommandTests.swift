@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct DemoCommandTests {
+    #if SLOW_TESTS
     @Test func demoEndsWithAllRecordsProcessed() throws {
         let demo = try Command.run(try Repository.binary(), ["demo", "--duration", "3s", "--json"])
         #expect(demo.status == 0, "\(demo.errorText)")
@@ -90,6 +91,7 @@ import Testing
         #expect(second.status == 1 && second.outputText.isEmpty)
         #expect(second.errorText.contains("cannot listen on 127.0.0.1:\(port)"), "\(second.errorText)")
     }
+    #endif
 
     @Test(arguments: [["--listen", "shop:80"], ["--listen", "70000"], ["--listen", "0", "--json"]])
     func anUnusableAddressIsAUsageError(options: [String]) throws {

@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct DemoFolderTests {
     private static let fullDisk = PreloadLibrary("Tests/DemoTests/Preload/full.c")
     /// TMPDIR is relative, and needs quotes in a shell and in YAML.
@@ -53,3 +54,4 @@ import Testing
         #expect(try leftovers() == [])
     }
 }
+#endif

@@ -13,10 +13,12 @@ import Testing
         return (0..<count).flatMap { _ in generator.nextDay() }
     }
 
+    #if SLOW_TESTS
     @Test func theSameSeedGivesTheSameRecords() {
         #expect(days(40) == days(40))
         #expect(days(40) != days(40, seed: 2))
     }
+    #endif
 
     @Test func recordsAreInTimeOrderWithinTheGeneratedDays() {
         let records = days(40)
@@ -43,6 +45,7 @@ import Testing
         #expect(visits.allSatisfy { $0.kind == .click && $0.occurredAt == ShopperGeneratorTests.start + 5 })
     }
 
+    #if SLOW_TESTS
     /// Fits the `adaptive` preset to the 200 days of the default demo, and checks the customers on the last day.
     @Test func theLastDayHasCustomersInEverySegmentAndSteadyChurn() throws {
         let records = days(200)
@@ -106,6 +109,7 @@ import Testing
         #expect(silent["growth"] as? Double ?? 0 < -0.8 && (silent["headline"] as? [Any])?.isEmpty == true)
         try checkPreviewOfTopTenth(shop)
     }
+    #endif
 
     /// A top tier of "the top 10 %" previews 16 %, and has 23 % right after the change. The preview must explain both.
     private func checkPreviewOfTopTenth(_ shop: RunningExplorer) throws {
@@ -122,6 +126,7 @@ import Testing
         #expect(abs(share - 0.1) < 0.01, "\(share), \(counts)")
     }
 
+    #if SLOW_TESTS
     @Test func newcomersArriveAndRevenueGrowsGently() throws {
         var customers: Set<[UInt8]> = []
         var newcomers = [Int](repeating: 0, count: 5)
@@ -165,4 +170,5 @@ import Testing
         #expect(counts["consumed"] as? Int == records.count)
         #expect(counts["refund_unmatched"] as? Int == 0)
     }
+    #endif
 }

@@ -5,6 +5,7 @@ import Rules
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite struct CustomerCountersTests {
     private func rules(_ rungs: [(String, String?)]) throws -> Ruleset {
         try Ruleset(
@@ -41,3 +42,4 @@ import Testing
         }
     }
 }
+#endif

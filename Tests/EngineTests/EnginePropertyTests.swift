@@ -65,7 +65,7 @@ import Testing
             ])
     }
 
-    @Test(arguments: 0..<24)
+    @Test(arguments: 0..<TestMode.choose(quick: 2, short: 24, long: 24))
     func agreesWithASecondImplementation(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
         let zone = random.pick(TestZones.all)

@@ -114,6 +114,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     /// Several customers share a store, and each is compared with a plain list. Entries are added, changed and removed,
     /// with reads in between.
     @Test(arguments: 0..<6) func customersSharingAStoreKeepTheirOwnEntries(seed: Int) {
@@ -177,6 +178,7 @@ import Testing
         }
         #expect(store.bytes == bytes, "blocks were lost")
     }
+    #endif
 
     @Test func fourOrdersAreOneCacheLine() {
         var store = EntryStore()

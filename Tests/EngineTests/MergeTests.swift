@@ -183,6 +183,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(try new.summaries(upTo: 22).last == "b trialSkipped call cap")
     }
 
+    #if SLOW_TESTS
     @Test func ordersBeyondTheEntryLimitStayInTheTotals() throws {
         let count = Limits.entriesPerCustomer / 2 + 10
         let new = try Merging.engine((0..<count).map { buy("b", "b\($0)", 1, on: 1) })
@@ -190,6 +191,7 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(new.totals() == [Int64(2 * count), Int64(2 * count)] && new.overfullMerges == 1)
         #expect(try new.restored(rules: new.rules).stateDigest() == new.stateDigest())
     }
+    #endif
 
     /// Each order has fixed lines, refunds and updates, so the result does not depend on the sequence in which its
     /// events arrive.

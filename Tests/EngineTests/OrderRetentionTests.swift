@@ -22,6 +22,7 @@ import Testing
         Event(kind: .purchase, customer: customer, id: id, occurredAt: time, amount: 100)
     }
 
+    #if SLOW_TESTS
     /// A customer's state can hold only a limited number of entries, such as orders. At that limit, the engine does not
     /// refuse new orders. Instead, it rolls up the oldest orders that no window needs, keeping only their totals.
     @Test func retainedOrdersNeverCauseARefusal() throws {
@@ -39,6 +40,7 @@ import Testing
         #expect(purchase(first, at: start).apply(to: engine, at: now) == .duplicate)
         #expect(purchase(last, at: now).apply(to: engine) == .duplicate)
     }
+    #endif
 
     /// An export can contain orders that were already rolled up, and may give only a date for each. Orders older than
     /// the rolled-up range are new.
@@ -77,6 +79,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     /// A memory budget that is large enough for 90 days of orders stays large enough when customers also have older
     /// orders.
     @Test func retainedOrdersFitABudgetSizedForTheWindows() throws {
@@ -93,4 +96,5 @@ import Testing
         }
         CustomerReader(engine).withCustomer(0) { #expect($0.ordersTotal == 12) }
     }
+    #endif
 }

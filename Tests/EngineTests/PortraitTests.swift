@@ -189,6 +189,7 @@ extension Engine {
         }
     }
 
+    #if SLOW_TESTS
     @Test func limitsDropValuesButNeverAnOrderOrAConsent() throws {
         let wide = Event(.purchase, at: 0, (0...Limits.valuesPerOrder).map { "category=\($0)" })
         #expect(Engine(try ruleset(), [wide]).droppedPortraitValues == 1)
@@ -222,6 +223,7 @@ extension Engine {
         engine = try engine.restored(rules: rules)
         #expect(engine.size == restored.size)
     }
+    #endif
 
     @Test func anEngineWithNoRemainingPortraitDataEqualsItsRestoredCopy() throws {
         let rules = try ruleset(["big": "spend_total > 15", "quiet": "idle > 10d"])

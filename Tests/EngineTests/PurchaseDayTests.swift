@@ -24,6 +24,7 @@ import Testing
         return reader.purchases(of: 0, reader.features(0)).days
     }
 
+    #if SLOW_TESTS
     /// The customer has so many orders that the engine caches their sums. The reader never uses that cache.
     @Test(arguments: 0..<4, [StateLimits(), smallBudget])
     func engineAndReaderCountTheDaysOfAHeavyBuyer(seed: Int, limits: StateLimits) throws {
@@ -59,6 +60,7 @@ import Testing
         }
         #expect(summarisedSteps > 500 && CustomerReader(engine).rolledUp(of: 0)?.orders ?? 0 > 100)
     }
+    #endif
 
     @Test func aDayIsRolledUpWithTheLastOfItsOrders() throws {
         let engine = Engine(rules: try fittedRules(), hashKey: 1)

@@ -54,6 +54,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 0..<40) func queriesDoNotChangeTheEngine(seed: Int) throws {
         var (random, queryRandom) = (RandomSource(seed: UInt64(seed)), RandomSource(seed: UInt64(seed) + 1_000))
         let versions = try QueryIsolationTests.versions(&random)
@@ -106,6 +107,7 @@ import Testing
         }
         #expect(engines[0].customerCount > 5)
     }
+    #endif
 
     /// A what-if counts the events that other rules would cause. A warning that was raised without an event, as by
     /// backfill, is also resolved without an event, so it must not be counted.

@@ -27,6 +27,7 @@ import Testing
         #expect([engine.size, engine.customerCount, engine.suspendedCount, engine.pendingDeadlines] == [0, 0, 0, 0])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [false, true]) func removalsDoNotAffectARunningSnapshotOrSweep(duringSweep: Bool) throws {
         var random = RandomSource(seed: 1)
         let engine = try populated()
@@ -69,4 +70,5 @@ import Testing
         for id in kept.prefix(300) { #expect(engine.totals(of: id) == [1, Int64((ids.firstIndex(of: id) ?? -2) + 1)]) }
         #expect(Set((kept + added).compactMap { engine.ordinal(ofID: $0) }).count == 1_700)
     }
+    #endif
 }

@@ -60,6 +60,7 @@ import Testing
         #expect(throws: Engine.CorruptState.self) { try engine.finishRestore() }
     }
 
+    #if SLOW_TESTS
     /// Customers may arrive in any order. A customer whose ordinal is far ahead is deferred until the restore catches
     /// up.
     @Test func customersAreRestoredInAnyOrder() throws {
@@ -142,6 +143,7 @@ import Testing
         try chunks[0].withUnsafeBytes { try other.restoreCustomers($0) }
         #expect(other.takeIndexingTask() != nil)
     }
+    #endif
 
     /// Each state has exactly one encoding. A customer's entries, such as orders and refunds, must use the 16-byte
     /// packed form if they fit. Packed entries store their times as offsets from a shared epoch, which must not be
@@ -225,6 +227,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     /// An engine that is discarded in the middle of a restore or a snapshot frees all its memory.
     @Test func abandonedRestoreOrSnapshotFreesItsMemory() throws {
         let (header, _) = RestoreTests.snapshot(RestoreTests.engine(customers: 1))
@@ -242,6 +245,7 @@ import Testing
         let memoryGrowth = try RestoreTests.residentBytes() - before
         #expect(memoryGrowth < 50 << 20, "\(memoryGrowth) bytes were leaked")
     }
+    #endif
 
     private static func residentBytes() throws -> Int {
         let pages = try String(contentsOfFile: "/proc/self/statm", encoding: .utf8).split(separator: " ")[1]

@@ -12,6 +12,6 @@ import Testing
         if Repository.updatesExpectedOutput {
             try actual.write(to: Repository.root.appending(path: path), atomically: true, encoding: .utf8)
         }
-        #expect(actual == text, "review the diff, then run: UPDATE=1 swift test --filter ScriptTests")
+        #expect(actual == text, "review the diff, then run: UPDATE=1 make test ONLY=ScriptTests")
     }
 }

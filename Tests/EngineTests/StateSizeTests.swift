@@ -55,6 +55,7 @@ import Testing
         return sizes
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 0..<40)
     func sizeMatchesTheSnapshotAndTheBudgetIsEnforced(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
@@ -105,6 +106,7 @@ import Testing
         }
         #expect(refused > 0 || seed % 4 != 0 || engine.limits.bytes == nil, "seed \(seed): nothing was refused")
     }
+    #endif
 
     /// Returns whether the event must be refused. To find out, it applies the event to a copy of the engine. The copy's
     /// budget has room for one more event, but is tight enough that the copy drops old orders just as the engine does.

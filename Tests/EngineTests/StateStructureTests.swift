@@ -10,6 +10,7 @@ import Testing
 @testable import Engine
 
 @Suite struct StateStructureTests {
+    #if SLOW_TESTS
     /// The store's blocks never overlap, and released blocks coalesce.
     @Test(arguments: 0..<4)
     func storeAllocatesDisjointBlocks(seed: Int) {
@@ -81,6 +82,7 @@ import Testing
         #expect(overflowProbes * 5 < hashes.count && (overflowProbes > 0) == (mask & 0xFFFF_0000 != 0))
         #expect(index.bytes < 40 * hashes.count + 100_000)
     }
+    #endif
 
     @Test func sizeClassIsTheSmallestThatFits() {
         for count in 1...Limits.entriesPerCustomer + Limits.warnings {
@@ -209,6 +211,7 @@ import Testing
         #expect(takePrefaultBytes() == 0)
     }
 
+    #if SLOW_TESTS
     /// The pages that an array will grow into, or has skipped, are handed out for prefaulting exactly once. They are
     /// whole huge pages at the addresses where the values will be stored.
     @Test func pagesArePrefaultedOnlyOnce() {
@@ -252,6 +255,7 @@ import Testing
             #expect(array[written - 1].key == UInt64(written))
         }
     }
+    #endif
 
     /// A view stays valid when the array outgrows its segment directory.
     @Test func viewStaysValidWhenItsArrayGrows() {

@@ -76,6 +76,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 0..<8)
     func cachedSummariesDoNotChangeDecisions(seed: Int) throws {
         var random = RandomSource(seed: UInt64(seed))
@@ -109,6 +110,7 @@ import Testing
         }
         #expect(maxEntries > 60, "expected a customer with more than 60 entries, but the maximum was \(maxEntries)")
     }
+    #endif
 
     /// A memory block is large enough for its entries. A block that has a summary also has room for that summary and
     /// for a two-byte tag per entry.

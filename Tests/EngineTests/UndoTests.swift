@@ -203,7 +203,7 @@ extension Engine {
     }
 
     /// The twin never sees the edit. Orders and merges arrive while it is in force, and the state goes through snapshots.
-    @Test(arguments: 0..<40 as Range<UInt64>)
+    @Test(arguments: 0..<TestMode.choose(quick: 4, short: 40, long: 40) as Range<UInt64>)
     func afterAnUndoTheShopEqualsATwinWithoutTheEdit(seed: UInt64) throws {
         var random = RandomSource(seed: seed)
         let right = Shop(gold: 300, silence: 6, window: "spend(10d)")

@@ -22,6 +22,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: FuzzTarget.all.map(\.name))
     func everyCorpusInputPasses(name: String) throws {
         let target = try #require(FuzzTarget.all.first { $0.name == name })
@@ -29,6 +30,7 @@ import Testing
         #expect(corpus.count >= 5)
         for (name, bytes) in corpus { CorpusTests.check(target, bytes, name) }
     }
+    #endif
 
     /// A seed that its parser rejects exercises little, so a change of format must not make seeds stale unnoticed.
     @Test func seedsAreAcceptedOrRejectedAsNamed() throws {
@@ -48,6 +50,7 @@ import Testing
         #expect(throws: Finding.self) { try bytes.withUnsafeBytes { try ControlCheck(edition: .first).join($0) } }
     }
 
+    #if SLOW_TESTS
     /// A trap kills the test process. The stack trace and the test name show where the trap occurred, and `make fuzz`
     /// finds the input.
     @Test(arguments: FuzzTarget.all.map(\.name))
@@ -59,6 +62,7 @@ import Testing
             for number in 0..<250 { CorpusTests.check(target, mutator.next(), "seed \(seed), number \(number)") }
         }
     }
+    #endif
 
     /// Limits the total size of all corpora.
     @Test func theCorpusIsSmall() throws {

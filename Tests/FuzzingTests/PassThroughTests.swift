@@ -76,6 +76,7 @@ import Testing
         ("phone", ["", "'secret'"], ["{'type':'secret'}"]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: 0..<8) func bothPathsWriteTheSameTransaction(configuration: Int) throws {
         var random = SplitMix64(seed: UInt64(configuration))
         func pick(_ values: [String]) -> String { values[Int(random.next() % UInt64(values.count))] }
@@ -94,6 +95,7 @@ import Testing
             }
         }
     }
+    #endif
 
     @Test(arguments: [
         #""click", "anonymous": true"#, #""purchase", "order_id": 1, "amount": 5"#, #""refund", "order_id": 1"#,

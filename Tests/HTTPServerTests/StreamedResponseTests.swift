@@ -56,8 +56,10 @@ import Testing
         #expect(try fetch("/broken", version: version, via: via).hasPrefix("503 "))
     }
 
+    #if SLOW_TESTS
     /// The response is larger than the socket buffers, and the pause is longer than the idle connection timeout.
     @Test func clientMayPauseWhileReading() throws {
         #expect(try fetch("/whole?parts=512", pause: 12) == "200 None 33554432")
     }
+    #endif
 }

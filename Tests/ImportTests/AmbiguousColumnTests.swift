@@ -175,6 +175,7 @@ import Testing
             ["--amount COLUMN: perhaps 'Xyzzy'": ["ann 5.50"]]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: ambiguousTables) func ambiguousTableIsRefusedAndSuggestedOptionsWork(ambiguous: AmbiguousTable)
         throws
     {
@@ -185,6 +186,7 @@ import Testing
             #expect(ImportResults.orders(events) == orders, "\(option)")
         }
     }
+    #endif
 
     private static func table(_ columns: String, _ rows: String...) -> String {
         "Order no,Date,Customer,\(columns)\n"
@@ -209,9 +211,11 @@ import Testing
         (table("Subtotal,Discount,Total,Refund", "50,0,50,0", "90,10,80,10"), ["ann 50.00", "ann 80.00 -10.00"]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: clearTables) func numbersWithOneReadingNeedNoOption(table: String, orders: [String]) throws {
         #expect(try ImportResults.orders(table) == orders)
     }
+    #endif
 
     @Test func namedAmountOnlyGetsAWarning() throws {
         var choices = ImportChoices()

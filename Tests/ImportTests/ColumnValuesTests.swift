@@ -2,6 +2,7 @@
 import Import
 import Testing
 
+#if SLOW_TESTS
 @Suite struct ColumnValuesTests {
     /// Each expected order is written as the customer and the amount, followed by any refunded amount with a minus
     /// sign.
@@ -254,3 +255,4 @@ import Testing
         try OrdinaryExportsTests().importsTheExpectedOrders(export: export)
     }
 }
+#endif

@@ -38,6 +38,7 @@ import Testing
         "Customer ID,Email,\(header)\nK1,k1@x.de,\(first)\nK2,k2@x.de,\(second)\n"
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("Email status", "subscribed", "unsubscribed"), ("Newsletter cancelled", "no", "yes"), ("取消订阅", "否", "是"),
         ("Email Unsubscribed", "False", "True"), ("HasOptedOutOfEmail", "0", "1"), ("do_not_contact", "f", "t"),
@@ -61,6 +62,7 @@ import Testing
             #expect(importer.eventCounts.orders == 2, "\(importer.summary)")
         }
     }
+    #endif
 
     @Test func aColumnWithUnconfirmedOptInsTellsThemFromConfirmedOnes() throws {
         let importer = try read(customers: customers("Email Marketing: Status", "Pending", "subscribed"))
@@ -75,6 +77,7 @@ import Testing
         #expect(importer.summary.contains("column\n      'no' in 1 row: no statement\n      'yes' in 1 row: refused\n"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("Newsletter", "paused"), ("Newsletter", "X"), ("Newsletter", "2"), ("Opt-out", "confirmed"),
         ("Markkinointikielto", "1"), ("Not unsubscribed", "no"), ("Newsletter paused", "yes"),
@@ -90,6 +93,7 @@ import Testing
         #expect(refusal?.message.contains("--refusals '\(header)=\(value)'") == true)
         for list in [value, "\(header)=\(value)", "\(header)=*"] { #expect(Array(days(try run(list)).keys) == ["K2"]) }
     }
+    #endif
 
     @Test func aRefusalOutlivesItsRow() throws {
         let orders = """

@@ -30,6 +30,7 @@ struct CustomerTests {
         #expect(report.contains("two people with the same name count as one customer"), "\(report)")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["#N/A", "#NV", "#REF!", "#BEZUG!", "#VALUE!", "#DIV/0!", "#Н/Д", "#¡REF!", "#NAME?", "Err:502"])
     func formulaErrorsAreTreatedAsMissingValues(cell: String) throws {
         let text = """
@@ -69,6 +70,7 @@ struct CustomerTests {
         #expect(
             ImportResults.orders(try ImportResults.events(text) { $0.inheritsCustomerFromAbove = true }) == expected)
     }
+    #endif
 
     @Test func aNameDoesNotSplitAnOrderThatHasAnID() throws {
         let text = """

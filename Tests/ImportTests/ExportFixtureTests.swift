@@ -128,6 +128,7 @@ struct ExportFixtureTests {
         }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: try ExportFixture.names)
     func ordersAndCustomersMatchTheFixture(name: String) throws {
         let fixture = try ExportFixture(name)
@@ -178,6 +179,7 @@ struct ExportFixtureTests {
                 "row \(row.row.text) is missing from the skipped rows: \(skippedRows)")
         }
     }
+    #endif
 
     private func expectImportedSums(of importer: Importer, toBeThoseOf events: [Expected.Event]) {
         let reconciliation = importer.ledger.reconciliation

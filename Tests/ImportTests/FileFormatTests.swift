@@ -50,6 +50,7 @@ import Testing
         return #expect(throws: Refusal.self) { try read(file, limit: limit) }?.message ?? ""
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "gzip.compress(orders)", "gzip.compress(orders[:50]) + gzip.compress(orders[50:]) + bytes(9)",
         "gzip.compress(orders + b' ' * 300_000)", "gzip.compress(xlsx())", "gzip.compress(xls)",
@@ -69,12 +70,14 @@ import Testing
             "zipped({'a.csv': orders, '@' * len(\(stored)) + '.ods': ''}).replace(b'@' * len(\(stored)), \(stored))")
         #expect(try read(file).report.contains("export: \(name).ods: unsupported file format"))
     }
+    #endif
 
     @Test func aCompressedListOfRecipientsIsRead() throws {
         let file = try made("gzip.compress(b'id,sent\\nann,2026-01-02\\nbob,2026-01-02\\n')")
         #expect(try RecipientList(file, .init(), zone: .utc, now: 1_800_000_000_000).recipients.count == 2)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "gzip.compress(orders)[:-1]", "gzip.compress(orders)[:-20]", "gzip.compress(orders)[:-8] + bytes(8)",
         "gzip.compress(orders) + gzip.compress(orders)[:1]", "gzip.compress(orders) + b'4,2025-09-17,cy,1.00'",
@@ -118,6 +121,7 @@ import Testing
         #expect(
             message.contains("too large when unpacked: the files of one import may have 1 MiB in all"), "\(message)")
     }
+    #endif
 
     @Test func theLimitCoversAllFilesAndCountsEachByteOnce() throws {
         let (gzip, zip) = (try made("gzip.compress(orders)"), try made("zipped({'a.csv': orders})"))

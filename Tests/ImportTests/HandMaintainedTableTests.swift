@@ -165,9 +165,11 @@ import Testing
             orders: ["ann 100.00", "ann 50.00"]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: exports) func importsTheExpectedOrders(export: Export) throws {
         try OrdinaryExportsTests().importsTheExpectedOrders(export: export)
     }
+    #endif
 
     /// The file name shows that a table holds returns or quotes.
     @Test func fileNamesIdentifyReturnsAndQuotes() throws {

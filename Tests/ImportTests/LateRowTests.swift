@@ -23,6 +23,7 @@ import Testing
     /// The cells of the columns `Order ID`, `Customer ID` and `Order date`.
     static func order(_ index: Int) -> String { "\(100_000 + index),C\(index % 700),2025-03-\(10 + index % 19)" }
 
+    #if SLOW_TESTS
     @Test(
         arguments: [
             ("Amount,Grand total", "10.00,", "10.00,10.00"), ("Price,Unit price,Quantity", "5.00,,2", "5.00,5.00,2"),
@@ -37,6 +38,7 @@ import Testing
         let orders = try ImportResults.orders("Order ID,Customer ID,Order date,\(cells.header)\n" + lines.joined())
         #expect(orders.count { $0.hasSuffix(" 10.00") } == count)
     }
+    #endif
 
     private func tableWithLateProducts(_ products: [String], separator: String) -> String {
         let rows = (Array(repeating: "Mug", count: 1_200) + products + ["Cup", "Cup"]).enumerated().map {
@@ -45,6 +47,7 @@ import Testing
         return "Order,Customer,Date,Product,Total\n".replacing(",", with: separator) + rows.joined()
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ["\"Best\" mug", "Pot", "Pan 12\""], ["\"Best mug", "Pot", "Pan 12\""], ["\"Best\" mug", "Pot", "Pan"],
         ["\"Mug\tand\nsaucer\"", "Pot", "Théière"],
@@ -69,6 +72,7 @@ import Testing
         #expect(ImportResults.refusal(stray).contains("line 1202: a quote (\") is not closed"))
         #expect(try ImportResults.orders(tableWithLateProducts(["\"a, b, c,\nd, e\""], separator: ",")).count == 1_203)
     }
+    #endif
 
     struct Case: CustomTestStringConvertible, Sendable {
         let testDescription: String
@@ -116,6 +120,7 @@ import Testing
             asks: "may be a unit price"),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: cases) func rareRowsCountWhereverTheyAre(_ rare: Case) throws {
         for position in Self.positions {
             guard let expected = rare.orders else {
@@ -127,6 +132,7 @@ import Testing
             #expect(Self.orders(of: "rare", in: importer) == expected, "at \(position)")
         }
     }
+    #endif
 
     /// Parsing all events as JSON would take most of the test's time.
     static func events(of customer: String, in importer: Importer) -> [String] {
@@ -146,6 +152,7 @@ import Testing
             })
     }
 
+    #if SLOW_TESTS
     @Test(arguments: positions) func aGuestIsKnownByEmail(position: Int) throws {
         let guest = "900001,,2025-03-14,50.00,zoe@x.de"
         let text = Self.table("Order ID,Customer ID,Order date,Total,Email", at: position, [guest]) {
@@ -178,6 +185,7 @@ import Testing
             #expect(Self.orders(of: "rare", in: importer) == ["rare 50.00 -10.00"])
         }
     }
+    #endif
 
     @Test func columnsThatKeepChangingAreRefused() {
         let parts = "Customer,Date,Total\nann,2025-03-14,1.00\nDate,Customer,Total\n2025-03-14,bo,2.00\n"
@@ -185,6 +193,7 @@ import Testing
             ImportResults.refusal(String(repeating: parts, count: 51)).contains("row 201: the columns have changed"))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: positions) func aJoinedItemHasADiscount(position: Int) throws {
         let orders = Self.table("Order ID,Customer ID,Order date", at: position, ["7,rare,2025-03-14"], Self.order)
         let items = Self.table("Order ID,Product,Unit price,Quantity,Discount", at: position, ["7,Tea,50.00,2,7.50"]) {
@@ -222,4 +231,5 @@ import Testing
         let rows = try TableFinder.contents(of: MemoryFile(text)).tables[0].sampleRowNumbers
         for tenth in 0..<10 { #expect((400...650).contains(rows.count { $0 / 2_000 == tenth })) }
     }
+    #endif
 }

@@ -14,6 +14,7 @@ import Testing
     private static let numbers = ["7.00", "9.00", "3.00", "5.00"]
     private static let codes = ["X1", "X2", "X2", "X1"]
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("Backorder Date", ["", "2025-06-21", "", "2025-07-23"]), ("Reorder date", dates), ("Re-order date", dates),
         ("Nachbestelldatum", dates), ("Workorder date", dates), ("Supplier confirmed order date", dates),
@@ -35,6 +36,7 @@ import Testing
         #expect(events.map { $0["order_id"] } == ["1", "2", "3", "4"])
         #expect(events[0]["occurred_at"]?.prefix(10) == "2025-03-14" && events[0]["currency"] == "EUR")
     }
+    #endif
 
     @Test(arguments: ["Backorder quantity", "Warehouse quantity"])
     func aPlainQuantityWins(header: String) throws {

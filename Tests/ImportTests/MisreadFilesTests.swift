@@ -8,6 +8,7 @@ private let folder = SampleOrder.dataFolder.map { "\($0)/../cases/files" }.flatM
     FileManager.default.fileExists(atPath: $0) ? $0 : nil
 }
 
+#if SLOW_TESTS
 @Suite(.enabled(if: folder != nil, "set RFMD_TEST_DATA to a folder beside cases/files"))
 struct MisreadFilesTests {
     private let scratch: TemporaryFolder
@@ -184,3 +185,4 @@ struct MisreadFilesTests {
         #expect(report.contains("holdout 2 - 2 2 ") && report.contains("coupon 2 - 2 2 "), "\(report)")
     }
 }
+#endif

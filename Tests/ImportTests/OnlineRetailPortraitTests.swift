@@ -4,6 +4,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite(
     .enabled(
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
@@ -93,3 +94,4 @@ struct OnlineRetailPortraitTests {
         }
     }
 }
+#endif

@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+#if SLOW_TESTS
 @Suite(
     .enabled(
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
@@ -82,3 +83,4 @@ struct OnlineRetailTests {
         #expect(spend.symmetricDifference(expected[1]).sorted().prefix(6) == [])
     }
 }
+#endif

@@ -40,6 +40,7 @@ import Testing
         return found
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "ann@x.de\nbo@x.de", "Email\nann@x.de\nbo@x.de\n", "\u{FEFF}ANN@X.DE\r\n\r\n Bo@x.de \r\nann@x.de\r\n",
         "\nAbgemeldet\n\n\"ann@x.de\"\nmailto:bo@x.de\n", "ann@x.de, bo@x.de", "ann@x.de;\nbo@x.de;\n",
@@ -65,6 +66,7 @@ import Testing
             #expect(importer.summary.contains("without 'identity'") == (identity == nil))
         }
     }
+    #endif
 
     @Test func anOptOutIsDatedByTheExportOrElseNow() throws {
         #expect(refusals(try read(["ann@x.de"], orders: Self.orders)).map(\.day) == ["2026-12-01"])
@@ -120,6 +122,7 @@ import Testing
         #expect(refusal?.message.contains("marketing: consent") == true)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["ann@x.de\ndi@x.de\n", "Email\ndi@x.de\n", "Email,First Name\nann@x.de,Ann\ndi@x.de,Di\n"])
     func aListOfAddressesIsNoCustomerExport(list: String) {
         for orders in [nil, Self.orders, "Order ID,Email,Order Date,Total\n1,ann@x.de,2025-09-14,5.00\n"] {
@@ -127,6 +130,7 @@ import Testing
             #expect(refusal?.message.contains("--opt-outs") == true)
         }
     }
+    #endif
 
     @Test func aCustomerExportWithoutAConsentGetsAWarning() throws {
         let named = try read([], orders: Self.orders, customers: "Email,Name\nann@x.de,Ann Lee\n").summary

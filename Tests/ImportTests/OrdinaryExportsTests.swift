@@ -211,6 +211,7 @@ import Testing
             orders: ["a 5.00", "b 6.50"]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: exports) func importsTheExpectedOrders(export: Export) throws {
         var choices = ImportChoices()
         (choices.currency, choices.zone) = ("EUR", "UTC")
@@ -218,6 +219,7 @@ import Testing
         let found = ImportResults.orders(try Importer.read(files, choices).events)
         #expect(found == export.orders, "\(found)")
     }
+    #endif
 
     /// The `Name` column holds order names such as `#1001`, which must not be mistaken for customers.
     @Test func aTableWithoutBuyersIsRefused() {

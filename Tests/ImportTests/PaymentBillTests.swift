@@ -74,6 +74,7 @@ import Testing
         #expect(importer.doubts.isEmpty)
     }
 
+    #if SLOW_TESTS
     @Test func billsOfSeveralDaysAndKindsAddUp() throws {
         #expect(try orders(weChat(.all, sales), weChat(.all, [refunds[0]]), weChat(.all, [refunds[1]])) == refunded)
         #expect(try orders(weChat(.refund, refunds), weChat(.success, sales)) == refunded)
@@ -99,6 +100,7 @@ import Testing
         let trades = (1...count).map { Trade(day: 10 + $0, order: $0, buyer: "oAnn", amount: "20.00") }
         #expect(try orders(weChat(.all, trades)) == Array(repeating: "oAnn 20.00", count: count))
     }
+    #endif
 
     @Test func aShopsExportThatNamesItsPaymentsIsNoBill() throws {
         let table = "订单号,微信订单号,会员,交易时间,订单金额,实付金额,交易状态\n1,42001,K1,2025-03-14 10:00:00,25.00,20.00,交易成功\n"

@@ -9,6 +9,7 @@ struct PaymentsAndPricesTests {
     private let sales = "InvoiceId,CustomerId,InvoiceDate,Total\n1,K1,2025-03-14,40.00\n2,K2,2025-03-15,60.00\n"
     private let expected = ["K1 40.00", "K2 60.00"]
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "id,order_id,payment_method,amount\n1,1,card,40.00\n2,2,voucher,30.00\n3,2,transfer,30.00\n",
         "id,order_id,amount,status\n1,1,40.00,failed\n2,1,40.00,success\n3,2,60.00,success\n4,2,9.00,pending\n",
@@ -40,6 +41,7 @@ struct PaymentsAndPricesTests {
             #expect(importer.orderTotals == expected)
         }
     }
+    #endif
 
     @Test func equalPaymentsWithoutAnIdOrADateStopTheImport() {
         let (first, second) = ("order_id,amount\n1,40.00\n2,30.00\n", "order_id,amount\n2,30.00\n")
@@ -86,6 +88,7 @@ struct PaymentsAndPricesTests {
         #expect(try Importer.read(tables: tables, answering: ["payments"]).orderTotals == ["K1 4000.00", "K2 6000.00"])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["product_id,product_name,price", "id,name,price", "SKU,Description,Unit price"])
     func aPriceListPricesOrdersAndItems(header: String) throws {
         let products = "\(header)\nP1,Mug,20.00\nP2,Cup,5.00\n"
@@ -95,6 +98,7 @@ struct PaymentsAndPricesTests {
         let importer = try Importer.read(tables: ["products": products, "orders": orders, "items": items])
         #expect(importer.orderTotals == expected && importer.report.contains("with the prices of products.csv"))
     }
+    #endif
 
     @Test(arguments: ["进货单价,销售价格", "进价,售价", "supplier_unit_price,price"])
     func theShopsPurchasePriceIsNotCharged(prices: String) throws {
@@ -145,6 +149,7 @@ struct PaymentsAndPricesTests {
         #expect(refusal?.message.hasPrefix("products.csv, row 3: an earlier row also has the product 'P1'") == true)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "TrackId,Name,AlbumId,Milliseconds,UnitPrice\n1,Slow Song,1,343719,0.99\n2,Slow Song,2,342562,0.99\n3,Fast Song,2,230619,0.99\n",
         "session_id,created_at,user_id,device\n1,2025-03-14,K1,mobile\n2,2025-03-15,K1,mobile\n3,2025-03-16,K1,mobile\n",
@@ -155,6 +160,7 @@ struct PaymentsAndPricesTests {
         let importer = try Importer.read(tables: ["Invoice": sales, "Other": table])
         #expect(importer.orderTotals == expected && importer.report.contains("Other.csv: "))
     }
+    #endif
 
     @Test(arguments: [
         "3,K3,2025-04-16,5.00\n", "Order ID,Date,Total\n3,2025-04-16,5.00\n",

@@ -219,10 +219,12 @@ import Testing
             """, orders: ["7 115.00", "7 230.00"]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: exports) func importsTheExpectedOrders(export: Export) throws {
         let events = try ImportResults.events(export.files[0]) { $0.zone = "UTC" }
         #expect(ImportResults.orders(events) == export.orders)
     }
+    #endif
 
     private static func table(_ column: String, _ words: String...) -> String {
         "Order no,Date,Customer,Total,\(column)\n"

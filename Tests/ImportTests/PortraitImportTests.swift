@@ -138,6 +138,7 @@ import Testing
         #expect(orderValues(try read(header + "Marketing consent" + rows)) == [refused, granted])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("shopify-orders/orders_export.csv", ["country", "marketing", "name", "email", "product", "channel"]),
         ("shopify-customers/customers_export.csv", ["country", "marketing", "name", "email"]),
@@ -152,6 +153,7 @@ import Testing
         let schema = try PortraitSchema(foundIn: MemoryFile(url.lastPathComponent, Array(try Data(contentsOf: url))))
         #expect(Set(names).subtracting(schema.attributes.map(\.name) + schema.dimensions) == [])
     }
+    #endif
 
     @Test func createdAtIsTheSignUpDateOnlyInACustomerExport() throws {
         let importer = try read(

@@ -78,6 +78,7 @@ struct ReadingTests {
         #expect(summary.contains("orders.csv\n  row 2: Total 9.00\n  = EUR 9.00\n"), "\(summary)")
     }
 
+    #if SLOW_TESTS
     /// The table is longer than the sample, and every third order is cancelled.
     @Test func aRivalIsTotalledOverAllOrdersThatCount() throws {
         let endings = ["20.00,20.00,paid", "30.00,25.00,paid", "50.00,40.00,cancelled"]
@@ -91,4 +92,5 @@ struct ReadingTests {
         #expect(summary.contains("instead of EUR 20000.00\n  EUR 18000.00 with --amount 'Net amount'\n"), "\(summary)")
         #expect(summary.contains("\nWarning: "), "\(summary)")
     }
+    #endif
 }

@@ -136,6 +136,7 @@ struct SeveralTablesTests {
         #expect(refusal?.message.contains("--sheet all") == true)
     }
 
+    #if SLOW_TESTS
     @Test func differentSheetsAreAddedOnlyOnRequest() throws {
         let sheets: KeyValuePairs = [
             "Web": sales, "Fair": "Client,Date,Amount\nK3,2024-05-14,5.00\n", "Returns": "Order ID,Returned\n7,Yes\n",
@@ -147,6 +148,7 @@ struct SeveralTablesTests {
         #expect(totals(try read(sheets: sheets, choosing: "all")).count == 4)
         #expect(throws: Refusal.self) { try read(sheets: sheets, choosing: "Web,Jnue") }
     }
+    #endif
 
     @Test(arguments: ["8", "8/2024-03-15"])
     func customersDoNotShareAnOrderIdUnlessTheTopicsDo(sentID: String) throws {

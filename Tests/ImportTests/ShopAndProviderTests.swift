@@ -53,6 +53,7 @@ import Testing
         return text
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [("lost", 0), ("won", 3_000), ("needs_response", 3_000)])
     func onlyALostDisputeTakesBackTheShopsOrder(status: String, cents: Int) throws {
         let payments = """
@@ -62,6 +63,7 @@ import Testing
             """
         #expect(orders(try read(Self.shop, payments)).contains("2510 8 \(cents)"))
     }
+    #endif
 
     @Test func anAnonymousPaymentsLostDisputeTakesBackTheShopsOrder() throws {
         let payments = """
@@ -96,6 +98,7 @@ import Testing
 
     // MARK: Proven overlap
 
+    #if SLOW_TESTS
     @Test(arguments: [true, false], [true, false]) func eachSaleAndRefundCountsOnce(shopFirst: Bool, links: Bool) throws
     {
         let importer =
@@ -142,6 +145,7 @@ import Testing
         let found = orders(try read(Self.shop.replacing("ch_000000002", with: ""), Self.header + rows, links: links))
         #expect(found == ["2400 7 3500", "2502 bo@x.de 2000", "2510 8 3000", "ch_000000003 cus_Di 900"])
     }
+    #endif
 
     @Test func aSubscriptionAmongManyOrdersKeepsItsRow() throws {
         let rows = (10..<40).map {
@@ -206,6 +210,7 @@ import Testing
 
     // MARK: Suggested overlap
 
+    #if SLOW_TESTS
     @Test func theSameBuyerAmountAndTimeOnlyWarn() throws {
         let payments = Self.header + "ch_00000001,2026-10-22 10:00:30,30.00,0,eur,,,Paid,cus_A,cy@x.de,"
         let warned = try read(Self.shop, payments)
@@ -215,9 +220,11 @@ import Testing
         let separate = try read(Self.shop, payments) { $0.keepsSalesApart = true }
         #expect(orders(separate).count == 4 && separate.doubts.isEmpty)
     }
+    #endif
 
     private static let plainHeader = "Order ID,Order Date,Total,Email\n"
 
+    #if SLOW_TESTS
     @Test func aBillingRunCountsOnce() throws {
         let rows = (0..<300).map { (id: 1_000 + $0, time: "2026-10-20 06:\(10 + $0 / 10):\(10 + $0 % 10)") }
         let shop = rows.map { "\($0.id),\($0.time),29.00,p\($0.id)@x.de\n" }
@@ -249,6 +256,7 @@ import Testing
         let importer = try read(Self.shop.replacing("completed,20.00", with: "\(status),20.00"), payments)
         #expect(orders(importer).filter { $0.contains("bo@x.de") } == (counts ? ["2502 bo@x.de 2000"] : []))
     }
+    #endif
 
     @Test func squaresExportNeedsItsPaymentIDs() throws {
         let shop = Self.shop.replacing("ch_000000002", with: "Pay00000002")

@@ -11,6 +11,7 @@ import Testing
             + zip(["2025-03-14,ann", "2025-03-15,landlord", "2025-03-16,bo"], cells).map { "\($0),\($1)\n" }.joined()
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("收/支", "收入", "支出"), ("收/支", "收入", "不计收支"), ("收/支", "收入", "/"), ("收支类型", "收", "支"),
         ("Direction", "In", "Out"), ("In/Out", "IN", "OUT"), ("Type", "Income", "Expense"), ("Type", "Sale", "Expense"),
@@ -27,6 +28,7 @@ import Testing
             #expect(try ImportResults.orders(table) == sales)
         }
     }
+    #endif
 
     @Test(arguments: [
         "Income,Expense", "Money in,Money out", "Paid in,Paid out", "收入金额(元),支出金额(元)", "Einnahmen,Ausgaben",

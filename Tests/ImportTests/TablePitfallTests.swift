@@ -215,6 +215,7 @@ struct TablePitfallTests {
         #expect(events.map { $0["occurred_at"]?.prefix(10) } == ["2025-09-14", "2025-09-15", "2025-09-16"])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("Stav", "Vyřízeno", "Zrušeno"), ("Situação", "Pago", "Cancelado"), ("État", "Paiement accepté", "Annulé"),
         ("Állapot", "Teljesítve", "Törölve"),
@@ -227,6 +228,7 @@ struct TablePitfallTests {
             "order no;date;customer;total;\(column)\n1;2025-09-14;ann;30.00;\(sent)\n2;2025-09-14;bo;9.00;\(canceled)\n"
         #expect(summaries(try read(text)) == ["ann 30.00"])
     }
+    #endif
 
     /// The column has both known and unknown statuses, so the import cannot ignore it.
     @Test func columnWithCancellationsAndUnknownStatusesIsRefused() {
@@ -285,6 +287,7 @@ struct TablePitfallTests {
         #expect((events.first?["updated_at"] ?? "") >= events.last?["occurred_at"] ?? "-")
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("order_export_2025-10-28-08-00-12.csv", "2025-10-28T08:00:12.000Z"),
         ("Orders20251002.csv", "2025-10-02T23:59:59.999Z"),
@@ -306,6 +309,7 @@ struct TablePitfallTests {
         let text = "order no,date,customer,total,currency\n1,2025-09-14T10:00:00Z,ann,30.00,EUR\n"
         #expect(try Importer.read([MemoryFile(name, Array(text.utf8))]).events.first?["updated_at"] == time)
     }
+    #endif
 
     @Test func customerListMapsContactsToIds() throws {
         let customers = "Customer ID,Email,Phone\n'7402118864129,Ann.Weber@example.com,\n'7402118896897,,+49 30 1\n"

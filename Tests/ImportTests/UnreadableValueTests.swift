@@ -20,6 +20,7 @@ struct UnreadableValueTests {
         #expect(amounts(try ImportResults.events(text, currency: "USD")) == ["5.00 \(code)"])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "Waehrung", "Divisa", "Monnaie", "Para Birimi", "Pénznem", "Valuutta", "Munteenheid", "币别", "幣種", "貨幣", "Ccy",
         "Cur", "Curr.", "Whg",
@@ -28,6 +29,7 @@ struct UnreadableValueTests {
         let text = "Order,Date,Customer,Total,\(name)\n1,2025-09-14,ann,5.00,EUR - Euro\n"
         #expect(amounts(try ImportResults.events(text, currency: "USD")) == ["5.00 EUR"])
     }
+    #endif
 
     @Test(arguments: [
         ("Divisa", "Taler"), ("Currency", "Taler"), ("Währung", "Britisches Pfund"), ("Currency code", "978"),
@@ -72,6 +74,7 @@ struct UnreadableValueTests {
         #expect(events.map { $0["occurred_at"] } == ["2025-09-14T10:30:00.000Z", "2025-09-15T12:00:00.000Z"])
     }
 
+    #if SLOW_TESTS
     @Test(
         arguments: [("Total", "2025-09-15,bo,ask Cy"), ("Date", "last week,bo,5.00"), ("Date", "last week,bo,ask Cy")],
         [true, false])
@@ -91,6 +94,7 @@ struct UnreadableValueTests {
         #expect(refusal(unreadable: 3)?.contains("orders.csv: 3 of 40 rows cannot be read") == true)
         #expect(refusal(unreadable: 30)?.contains("in '\(column)', row 2") == true)
     }
+    #endif
 
     @Test func mostlyEmptyAmountsAreRefusedRegardlessOfOptions() {
         let text = "Order,Date,Customer,Total\n1,2025-09-14,ann,5.00\n2,2025-09-15,bo,\n3,2025-09-16,cy,\n"

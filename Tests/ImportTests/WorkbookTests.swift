@@ -75,6 +75,7 @@ import Testing
         func firstDay() throws -> String? { try imported("occurred_at").first.map { String($0.prefix(10)) } }
     }
 
+    #if SLOW_TESTS
     @Test(
         arguments: [("1", "2024-06-19"), ("true", "2024-06-19"), ("false", "2020-06-18")],
         ["yyyy\\-mm\\-dd", "General"])
@@ -124,6 +125,7 @@ import Testing
         workbook.totalFormat = format
         #expect(throws: Refusal.self) { try workbook.imported("amount") }
     }
+    #endif
 
     @Test(arguments: [
         ("ann@example.com_x000D_\n", "ann@example.com"), ("_x0009_ann@example.com_x000d__x000A_", "ann@example.com"),

@@ -153,6 +153,7 @@ import Testing
         )
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("kind: { at: { value: sale }, purchase: [sale] }", "purchase", row("x")),
         ("kind: { purchase: [Buy], click: [buy] }", "click", row("buy")),
@@ -176,6 +177,7 @@ import Testing
     ]) func overridesKeepTheirMeaning(input: String, start: String, record: String) throws {
         try compare(input, [(start, record)])
     }
+    #endif
 
     @Test(arguments: [
         ("native", "purchase 1050", row("purchase", #""event_id":null,"amount":"10,50 EUR""#)),

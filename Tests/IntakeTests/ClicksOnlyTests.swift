@@ -27,6 +27,7 @@ import Testing
         return (mapper.texts(record, headers: isLimited ? [("rfm-only", "clicks")] : []).events, mapper)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         #""type":"track","event":"Order Completed""#, #""type":"track","event":"Order Refunded""#,
         #""type":"track","event":"Order Cancelled""#, #""type":"track","event":"Unsubscribed""#, #""type":"identify""#,
@@ -38,6 +39,7 @@ import Testing
         #expect(trusted.texts.count + trusted.mapper.refusals.count > 0)
         #expect(limited.texts.isEmpty && limited.mapper.refusals.isEmpty)
     }
+    #endif
 
     @Test func aClickLinksNoIDsAndChangesNoContactOrConsent() throws {
         let record = #"{"type":"track","event":"Product Viewed",\#(Self.person)}"#

@@ -52,6 +52,7 @@ import Testing
         return try time([0, 0, 0, 0, 1, 2, 4, 6] + data, mapping, RegisteredSchema(text: schema))
     }
 
+    #if SLOW_TESTS
     @Test(
         arguments: [
             ("io.debezium.time.Timestamp", "\(milliseconds)"), (connectTimestamp, "\(milliseconds)"),
@@ -67,6 +68,7 @@ import Testing
                 try time(column.type, column.value, converter, input) == "2025-03-01T\(hour):15:00.000Z", "\(input)")
         }
     }
+    #endif
 
     @Test(arguments: Converter.allCases) func instantsKeepTheirTime(converter: Converter) throws {
         let zoned = try time(

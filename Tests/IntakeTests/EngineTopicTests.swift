@@ -56,6 +56,7 @@ import Worker
         return found
     }
 
+    #if SLOW_TESTS
     @Test(arguments: try TopicCase.names)
     func customerTotalsMatchTheFixture(name: String) throws {
         let topic = try TopicCase(name)
@@ -68,4 +69,5 @@ import Worker
         #expect(
             found.allSatisfy { line in known.contains { line.hasPrefix("\($0): ") } || line.hasSuffix(" 0 orders, 0") })
     }
+    #endif
 }

@@ -49,6 +49,7 @@ import Worker
         return (draft, try Configuration.load(text: draft.text, file: "rfmd.yaml", origin: .operatorFile))
     }
 
+    #if SLOW_TESTS
     @Test(arguments: BuiltInFormats.names) func aChosenFormatIsWrittenWhateverTheTopicHolds(format: String) throws {
         for sample in [TopicSample(), TopicSample(records: [.init(key: nil, value: Array("[1".utf8))])] {
             let draft = ConfigurationDraft(
@@ -126,6 +127,7 @@ import Worker
         }
         #expect(try draft(sample).1.settings.inputs[0].intake?.formatName == "stripe")
     }
+    #endif
 
     @Test func anEmptyTopicExpectsNativeEvents() throws {
         let (empty, configuration) = try draft(TopicSample(records: [.init(key: [1], value: nil)]))
@@ -136,6 +138,7 @@ import Worker
         #expect(try draft(TopicSample(isCompacted: true)).1.directInputs == [])
     }
 
+    #if SLOW_TESTS
     @Test func theCommentedMappingWorksOnceUncommented() throws {
         let record =
             #"{"customer":{"id":"c1"},"order":{"id":"o1","total":"9.50","currency":"USD","created_at":"2025-01-01T00:00:00Z"}}"#
@@ -150,4 +153,5 @@ import Worker
         }
         #expect(categories == ["purchase"])
     }
+    #endif
 }

@@ -1,6 +1,7 @@
 // Tests orders that are edited, partly captured, closed or refunded, in each source system's format.
 import Testing
 
+#if SLOW_TESTS
 @Suite struct LifeCycleTests {
     /// Each case ends with the expected customers: their id, order count and total spend in cents.
     typealias Shop = OrdinaryRecordsTests.Shop
@@ -78,3 +79,4 @@ import Testing
         #expect(try EngineTopicTests.customers(TopicCase(input: shop.input, shop.records)) == shop.customers)
     }
 }
+#endif

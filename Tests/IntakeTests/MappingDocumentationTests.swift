@@ -44,6 +44,7 @@ import Testing
         #"{"id":\#(id),"order_key":"k","status":"completed","customer_id":7,"total":"\#(total)","currency":"EUR","date_created_gmt":"2025-01-01T10:00:00"\#(more)}"#
     }
 
+    #if SLOW_TESTS
     @Test func theRecipesForDeletedOrdersRemoveThem() throws {
         let recipes = try recipes("Deleted orders")
         try #require(recipes.count == 3)
@@ -62,6 +63,7 @@ import Testing
             #expect(try customers("debezium", recipes[2], row(1), row(2), removal) == oneLeft)
         }
     }
+    #endif
 
     @Test func theRecipeForSubOrdersCountsOnlyTheParent() throws {
         let found = try customers(

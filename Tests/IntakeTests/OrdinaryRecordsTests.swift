@@ -255,8 +255,10 @@ import Testing
             """, "c1: 1 orders, 3000"),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: shops) func recordsProduceTheExpectedCustomers(shop: Shop) throws {
         let found = try EngineTopicTests.customers(TopicCase(input: shop.input, shop.records))
         #expect(found == shop.customers, "\(found)")
     }
+    #endif
 }

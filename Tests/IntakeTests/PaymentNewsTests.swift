@@ -182,11 +182,13 @@ private func row(deletedAt: String) -> String {
         ("wechat-shop", [#"{"errcode":40001,"errmsg":"invalid credential"}"#], ["no_order"]),
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: cases + repeatedCases + incompleteCases)
     func recordsLeaveTheirResult(format: String, records: [String], result: [String]) throws {
         let topic = try TopicCase(input: "format: \(format)", records.joined(separator: "\n"))
         #expect(try EngineTopicTests.customers(topic) == result)
     }
+    #endif
 
     private static let edit = #"{"refund_line_items":[{"quantity":1}],"transactions":[]}"#
     private static let failedGoodwill = goodwill.replacing("success", with: "failure")

@@ -140,6 +140,7 @@ import Worker
                 == #""attributes":{"region":"Ohio","name":"Ann Weber"},"product":["Lamp","Oak"],"coupon":["TEN"]"#)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         ("\"subscribed\"", #""attributes":{"marketing":"confirmed"}"#),
         ("\"unsubscribed\"", #""attributes":{"marketing":"denied"}"#),
@@ -149,6 +150,7 @@ import Worker
         let record = shopifyCustomer(#""email_marketing_consent":{"state":\#(state)}"#)
         #expect(try portrait("format: shopify", record) == expected)
     }
+    #endif
 
     @Test func aCustomerRecordIsAProfileAtTheTimeOfItsChange() throws {
         let record = shopifyCustomer(#""email":"a@example.com""#)
@@ -210,6 +212,7 @@ import Worker
                 == #""attributes":{"born":"1980-05-17","points":"1234e-2"}"#)
     }
 
+    #if SLOW_TESTS
     /// Declaring portrait names adds portrait data and profiles to a recorded topic's events, and changes nothing else.
     @Test(arguments: try TopicCase.names) func declarationsChangeNoOtherOutcome(name: String) throws {
         let topic = try TopicCase(name)
@@ -241,6 +244,7 @@ import Worker
         }
         #expect(match.schema == PortraitSchema(attributes: [.init("email", .contact)], dimensions: ["channel"]))
     }
+    #endif
 
     // MARK: Inputs that are read directly
 

@@ -28,6 +28,7 @@ import Worker
         S(inputs: ["{ topic: shop, format: woocommerce }", "{ topic: stripe, format: stripe, \(more) }"])
     }
 
+    #if SLOW_TESTS
     @Test func threeSourcesReportOneSale() throws {
         let unpaid = S.order(status: "pending", charge: "", updated: 0)
         try expect([unpaid, S.order(), S.charge(), S.tracked(total: "42.95")], ["7 1 4295"], peak: 1)
@@ -42,6 +43,7 @@ import Worker
         try expect([S.order(), S.charge(number: nil), S.tracked()], ["7 1 4295"])
         try expect([S.order(customer: 0), S.charge(customer: nil), S.tracked()], ["ann@example.org 1 4295"], peak: 1)
     }
+    #endif
 
     @Test func otherPlatformsNameTheirOrdersToo() throws {
         let magento = S.Record(
@@ -89,6 +91,7 @@ import Worker
             first: [order("42.95", updated: 1)])
     }
 
+    #if SLOW_TESTS
     @Test func aRefundCountsOnceWhoeverReportsIt() throws {
         let (byShop, byStripe) = (S.order(refunded: "10.00", updated: 900), S.charge(refunded: 1_000, at: 905))
         let byTracker = S.tracked("Order Refunded", total: "10", at: 910)
@@ -106,6 +109,7 @@ import Worker
         try expect([dispute, later], ["7 0 0"], first: [S.order()])
         try expect([dispute, later], ["7 0 0"], first: [S.charge(customer: nil, email: nil), S.order()])
     }
+    #endif
 
     @Test func aPaymentCountsWhileItsOrderIsMissing() throws {
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
@@ -115,6 +119,7 @@ import Worker
         try expect([S.charge()], ["cus_1 1 4295"], S(inputs: ["{ topic: stripe, format: stripe }"]))
     }
 
+    #if SLOW_TESTS
     @Test func aTrackerCannotPayAnOrder() throws {
         let (earlier, unpaid) = (
             S.order(1, number: "1", total: "5.00", charge: ""), S.order(status: "on-hold", charge: "", updated: 1)
@@ -141,6 +146,7 @@ import Worker
         }
         try expect([anonymous, S.tracked(user: "7", total: "42.95")], ["7 1 4295"], peak: 1)
     }
+    #endif
 
     @Test func aFailedOrderOutweighsNoPaymentUnlessItWasPaid() throws {
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
@@ -149,6 +155,7 @@ import Worker
         try expect([S.order(), updates[1], S.charge()], ["7 1 500"], first: [earlier])
     }
 
+    #if SLOW_TESTS
     @Test func aSubscriberIsTheAccountWithTheirAddress() throws {
         let renewal = S.charge("ch_2", number: nil, email: nil, cents: 900)
         let order = S.order(charge: "")
@@ -165,6 +172,7 @@ import Worker
         try expect([other, S.payer(), renewal], ["7 2 5195", "8 1 500"], sorted, first: [order])
         try expect([other, renewal], ["7 2 5195", "8 1 500"], sorted, first: [S.payer(), order])
     }
+    #endif
 
     @Test(arguments: [[], ["{ topic: shop.events }"]])
     func twoSubscribersOfAShopWithOnlyStripeStayApart(unused: [String]) throws {
@@ -190,6 +198,7 @@ import Worker
         try expect([older, S.order(), S.charge()], ["7 1 4295", "8 1 4295"], peak: 2)
     }
 
+    #if SLOW_TESTS
     @Test func aFurtherChargeWithTheOrdersNumberIsASaleOfItsOwn() throws {
         let extra = S.charge("ch_2", cents: 900, created: 20 * S.day)
         try expect([S.order(), S.charge(), extra], ["7 2 5195"])
@@ -201,6 +210,7 @@ import Worker
         // The buyer was charged twice, and rfmd has not seen the charge that the order names.
         try expect([S.order(), S.charge("ch_2", refunded: 4_295, at: 900)], ["7 1 4295"])
     }
+    #endif
 
     @Test func aTopUpBelongsToTheOrderThatWasRaised() throws {
         let (topUp, raised) = (S.charge("ch_2", cents: 1_000, created: 600), S.order(total: "52.95", updated: 700))
@@ -247,6 +257,7 @@ import Worker
         try expect([S.charge(), S.charge(refunded: 1_000, at: 905)], ["7 1 3295"], plain, first: [S.order()])
     }
 
+    #if SLOW_TESTS
     @Test func whoeverPaysForAnothersOrderStaysThemselves() throws {
         let bo = "bo@example.org"
         let (unpaid, paid) = (S.order(status: "pending", charge: "", updated: 0), S.order())
@@ -260,6 +271,7 @@ import Worker
         try expect([asGuest], ["7 1 4295", "\(bo) 1 500"], first: [paid, byAddress])
         try expect([asGuest], ["7 1 4295", "\(bo) 1 500"], first: [byAddress, paid])
     }
+    #endif
 
     @Test func aTrackersAccountTakesNoGuestsOrder() throws {
         let own = S.order(1, number: "1", customer: 8, email: "cy@example.org", total: "5.00", charge: "")
@@ -280,6 +292,7 @@ import Worker
         try expect([late], [], S(settings: "identity: {}\nerasure: {}"), first: [S.order(), request])
     }
 
+    #if SLOW_TESTS
     @Test func theSettingDecidesWhatRecordsOnlySuggest() throws {
         let records = [S.order(charge: ""), S.charge(number: nil), S.charge("ch_2", number: nil, cents: 900)]
         try expect(records, ["7 3 9490"])
@@ -292,6 +305,7 @@ import Worker
             try S(inputs: ["{ topic: stripe, format: stripe, overlap: all }"]).configuration
         }
     }
+    #endif
 
     /// The import is a native event here, and `register` stores what `rfmd import --send` would.
     @Test func anOrderKeepsTheNumberUnderWhichItWasImported() throws {

@@ -49,6 +49,7 @@ extension SourceWatch {
         }
     }
 
+    #if SLOW_TESTS
     @Test func nightsAndWeekendsRaiseNothingAndAnOutageIsNoticedAfterEighteenMissedSlots() {
         let watch = makeWatch()
         watch.deliver(officeHours(weeks: 4))
@@ -64,6 +65,7 @@ extension SourceWatch {
         watch.save(to: &records)
         #expect(makeWatch(records: records).status[0].gap == time("2026-01-30T16:50")...time("2026-02-03T10:01"))
     }
+    #endif
 
     @Test func anotherSourceDoesNotHideTheSilence() {
         let watch = makeWatch()
@@ -138,12 +140,14 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements() == (hasSpool ? ["ordersComplete 2026-01-05T10:30"] : []))
     }
 
+    #if SLOW_TESTS
     @Test func updatesOfOldOrdersDoNotEndTheSilence() {
         let (watch, now) = (makeWatch(), time("2026-02-02T15:00"))
         watch.deliver(officeHours(weeks: 4))
         watch.note(.order, at: time("2026-01-20T10:00"), from: watch["shop"], arrivedAt: now)
         #expect(watch.problems(at: now) == ["orders of shop"])
     }
+    #endif
 
     @Test func nightlyBatchIsMissedOnTheThirdNight() {
         let watch = makeWatch()
@@ -204,6 +208,7 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements() == [])
     }
 
+    #if SLOW_TESTS
     @Test func acceptedSilenceEndsTheHoldAcrossRestartsButNotTheNextOne() {
         var (watch, records) = (makeWatch(), [String: String]())
         watch.deliver(officeHours(weeks: 4))
@@ -220,6 +225,7 @@ extension SourceWatch {
         watch.deliver([time("2026-02-03T09:01")])
         #expect(watch.problems(at: time("2026-02-03T13:00")) == ["orders of shop"])
     }
+    #endif
 
     @Test func rhythmFromTheFutureIsDropped() {
         var records: [String: String] = [:]
@@ -277,6 +283,7 @@ extension SourceWatch {
     }
 }
 
+#if SLOW_TESTS
 @Suite(.enabled(if: SampleOrder.dataFolder != nil, "set RFMD_TEST_DATA to the folder that holds online_retail/"))
 struct RealShopSilenceTests {
     /// The times of the invoices that name a customer, in UTC. The file has London's local time.
@@ -312,3 +319,4 @@ struct RealShopSilenceTests {
         #expect(missed == [])
     }
 }
+#endif

@@ -3,6 +3,7 @@ import Foundation
 import Intake
 import Testing
 
+#if SLOW_TESTS
 @Suite struct TopicTests {
     /// Returns the final state of the customers according to `expect.json`.
     private func expected(_ topic: TopicCase) -> [String] {
@@ -66,3 +67,4 @@ import Testing
         return date?.timeIntervalSince1970
     }
 }
+#endif

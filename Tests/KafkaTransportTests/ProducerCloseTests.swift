@@ -9,6 +9,7 @@ import Worker
 
 @testable import KafkaTransport
 
+#if SLOW_TESTS
 @Suite struct ProducerCloseTests {
     private static let produceAPIKey: Int16 = 0
 
@@ -105,3 +106,4 @@ import Worker
         unsafeBitCast(try #require(dlsym(library, name)), to: (@convention(c) () -> Int32).self)()
     }
 }
+#endif

@@ -28,6 +28,7 @@ import Worker
         }
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         (
             RD_KAFKA_RESP_ERR_INVALID_TRANSACTION_TIMEOUT,
@@ -52,6 +53,7 @@ import Worker
             #expect(text.contains(remedy), "\(text)")
         }
     }
+    #endif
 
     /// The producer reinitialises after an oversized dead letter. A cancelled producer must not reinitialise, because
     /// that would fence the next producer with the same transactional id.

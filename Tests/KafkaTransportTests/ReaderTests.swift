@@ -28,6 +28,7 @@ import Worker
         let count = Atomic(0)
     }
 
+    #if SLOW_TESTS
     /// A worker uses its partition reader mainly to recover its state, and then leaves it idle. During an outage,
     /// librdkafka still generates events every 30 s, and queues them until the client is polled.
     @Test func idleReaderDrainsClientEvents() throws {
@@ -45,6 +46,7 @@ import Worker
             return failures.count.load(ordering: .relaxed) >= 2
         }
     }
+    #endif
 
     @Test(arguments: [(0, 0..<3), (2, 2..<3), (3, nil), (9, nil)] as [(Int64, Range<Int64>?)])
     func lagIsWhatTheGroupHasNotCommitted(committed: Int64, unread: Range<Int64>?) throws {
@@ -62,6 +64,7 @@ import Worker
         #expect(partitions.map { lag[$0] } == [unread, nil])
     }
 
+    #if SLOW_TESTS
     /// librdkafka retries a corrupt record batch forever, and reports every attempt.
     @Test func aRepeatingFetchErrorEndsTheRead() throws {
         rd_kafka_mock_topic_create(cluster, "journal", 1, 1)
@@ -85,4 +88,5 @@ import Worker
         } catch { failure = error }
         #expect(failure == .retriable("timed out reading journal[0] at offset 0: Broker: Invalid message"))
     }
+    #endif
 }

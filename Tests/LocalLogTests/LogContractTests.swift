@@ -3,11 +3,13 @@ import PortContract
 import Testing
 
 @Suite struct LogContractTests {
+    #if SLOW_TESTS
     @Test(arguments: workerContract.filter { $0.needs == nil })
     func worker(clause: Clause<any BrokerHarness>) throws { try clause.run(LogHarness()) }
 
     @Test(arguments: clusterContract)
     func cluster(clause: Clause<any ClusterHarness>) throws { try clause.run(LogHarness()) }
+    #endif
 
     /// A transaction is in memory until its commit, and only one daemon runs on a folder.
     @Test func theLogSkipsOnlyWhatCannotHappenToIt() {

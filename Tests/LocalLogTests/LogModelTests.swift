@@ -86,7 +86,7 @@ import Worker
         }
     }
 
-    @Test(arguments: 1...TestMode.choose(short: 3, long: 100) as ClosedRange<UInt64>)
+    @Test(arguments: 1...TestMode.choose(quick: 1, short: 3, long: 100) as ClosedRange<UInt64>)
     func theLogHoldsWhatTheModelHolds(seed: UInt64) throws {
         var (random, models, now) = (RandomSource(seed: seed), Self.topics, Int64(0))
         let log = try TestLog(scrubInterval: 5 * hour)

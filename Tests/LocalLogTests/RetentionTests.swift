@@ -112,6 +112,7 @@ import Worker
         for partition in [before, deleted, after] { #expect(try log.read(partition) == [Entry(0, nil, "kept")]) }
     }
 
+    #if SLOW_TESTS
     @Test func theFileShrinksAfterABurst() throws {
         let log = try TestLog()
         let partition = try log.create("events", ["retention.ms": "\(day)"])
@@ -143,4 +144,5 @@ import Worker
         #expect(sizes.allSatisfy { $0 < 10_000_000 }, "\(sizes)")
         #expect(sizes[30...].max() ?? 0 < (sizes[..<30].max() ?? 0) + 1_000_000, "\(sizes)")
     }
+    #endif
 }

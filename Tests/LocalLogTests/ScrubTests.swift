@@ -6,6 +6,7 @@ import Worker
 
 @testable import LocalLog
 
+#if SLOW_TESTS
 @Suite struct ScrubTests {
     /// Writes unique ids to interleaved partitions, and deletes them in every way that the log has.
     private final class Shop {
@@ -183,3 +184,4 @@ import Worker
         #expect(try shop.leftovers() == [])
     }
 }
+#endif

@@ -23,6 +23,7 @@ import Testing
         #expect(CivilTime.parse(text) == nil)
     }
 
+    #if SLOW_TESTS
     /// The 24-byte form has its own fast path. Adding a digit forces the general path, which must give the same result.
     @Test func fastPathAgreesWithTheGeneralParser() {
         var random = RandomSource(seed: 7)
@@ -41,6 +42,7 @@ import Testing
             #expect(fast == general, "\(String(decoding: text, as: UTF8.self))")
         }
     }
+    #endif
 
     @Test func formattedTimestampsRoundTrip() {
         for timestamp: Int64 in [0, -1, 1_795_428_000_123, Limits.earliestTime, Limits.latestTime, 951_782_400_000] {

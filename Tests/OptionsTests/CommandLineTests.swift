@@ -80,6 +80,7 @@ private func usageError(_ arguments: String...) -> String {
         }
     }
 
+    #if SLOW_TESTS
     @Test func helpManPageAndCompletionsShowDashC() throws {
         let sections = Help.manual(version: "1.2.3", date: "2026-11-30").components(separatedBy: ".SS ")
         let zsh = try #require(Completions.text("zsh")).components(separatedBy: "\n")
@@ -96,6 +97,7 @@ private func usageError(_ arguments: String...) -> String {
             #expect(try bashCompletions(name, "-c", "os-rel") == ["os-release"], "\(name)")
         }
     }
+    #endif
 
     @Test func validateAlsoTakesTheConfigurationAsAnOperand() throws {
         #expect(try parse("validate").value("config") == nil)

@@ -20,13 +20,14 @@ private func compare(_ arguments: [String], script: String = "compare.py") throw
 @Suite("State, profiles and every decision equal an independent oracle")
 struct OracleTests {
     /// Covers every zone, rule form, kind of bad record and collision that Tests/Oracle/random_events.py can generate.
-    @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)])
+    @Test("generated workloads", arguments: [(1, 11), (21, 31), (41, 51)].prefix(TestMode.isQuick ? 2 : .max))
     func randomWorkloads(firstSeeds: (Int, Int)) async throws {
-        let seeds = TestMode.choose(short: "2", long: "10")
+        let seeds = TestMode.choose(quick: "1", short: "2", long: "10")
         try await expectAgreement(
             ["--seed", "\(firstSeeds.0)", "--seeds", seeds], ["--seed", "\(firstSeeds.1)", "--seeds", seeds])
     }
 
+    #if SLOW_TESTS
     @Test(
         "real data",
         .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
@@ -39,14 +40,16 @@ struct OracleTests {
     func randomRefunds() async throws {
         try await expectAgreement(["--refunds", "--seed", "1"], ["--refunds", "--seed", "2"])
     }
+    #endif
 
     @Test("generated fits, scores, margins and grace periods")
     func randomScoring() async throws {
-        let seeds = TestMode.choose(short: "6", long: "50")
+        let seeds = TestMode.choose(quick: "2", short: "6", long: "50")
         try await expectAgreement(
             ["--scoring", "--seed", "1", "--seeds", seeds], ["--scoring", "--seed", "101", "--seeds", seeds])
     }
 
+    #if SLOW_TESTS
     @Test(
         "the adaptive preset on real data, with the model that rfmd fits",
         .enabled(if: data != nil, "set RFMD_TEST_DATA to the folder that holds cdnow/ and online_retail/"))
@@ -63,14 +66,16 @@ struct OracleTests {
         let run = try compare([check], script: "call_lists.py")
         #expect(run.status == 0, "\(run.outputText)\(run.errorText)")
     }
+    #endif
 
     @Test("generated portraits and tags, with no contact details in the output")
     func randomPortraits() throws {
-        let seeds = TestMode.choose(short: "12", long: "120")
+        let seeds = TestMode.choose(quick: "2", short: "12", long: "120")
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_portraits.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    #if SLOW_TESTS
     @Test(
         "the generated portraits cause tag events of every kind, and reveal misinterpreted rules",
         .enabled(if: TestMode.isLong, "it is slow: run `make long`"))
@@ -84,15 +89,17 @@ struct OracleTests {
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_silence.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
+    #endif
 
     @Test(
         "generated playbooks and feedback, which reach every trigger, event type and reason that a replay can produce")
     func randomPlaybooks() throws {
-        let seeds = TestMode.choose(short: "6", long: "60")
+        let seeds = TestMode.choose(quick: "2", short: "6", long: "60")
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_playbooks.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    #if SLOW_TESTS
     @Test(
         "a ladder with ordered_since wins back no prospect, and no margin reorders a click and an order",
         arguments: ["18", "22"])
@@ -100,10 +107,11 @@ struct OracleTests {
         let run = try compare(["--seed", seed], script: "compare_playbooks.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
+    #endif
 
     @Test("generated links, merges, moved orders, refusals, visitors and erasures, which reach every required case")
     func randomIdentities() throws {
-        let seeds = TestMode.choose(short: "8", long: "80")
+        let seeds = TestMode.choose(quick: "2", short: "8", long: "80")
         let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_identity.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
@@ -123,9 +131,11 @@ struct OracleTests {
         #expect(run.errorText.contains("to see it again: python3 Tests/Oracle/compare.py --seed 7 --mutate"))
     }
 
+    #if SLOW_TESTS
     @Test("wrong, missing and repeated profile records are detected")
     func profileFaultsAreDetected() throws {
         let run = try compare([], script: "profile_faults.py")
         #expect(run.status == 0, "\(run.errorText)")
     }
+    #endif
 }

@@ -127,6 +127,7 @@ extension SchemaRegistry {
         #expect(registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")))
     }
 
+    #if SLOW_TESTS
     @Test func slowResponseDoesNotBlockTheCaller() throws {
         let server = try MockSchemaRegistry(
             ["schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--delay", "1.2"])
@@ -138,6 +139,7 @@ extension SchemaRegistry {
         try wait(for: "the response") { registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")) }
         #expect(try server.requestedPaths().count == 1)
     }
+    #endif
 
     /// Connects to a port that this test has bound but does not listen on.
     @Test func refusedConnectionIsReportedAsUnreachable() throws {
@@ -163,6 +165,7 @@ extension SchemaRegistry {
         #expect(response == .unreachable("schema registry \(server.url()): the response is longer than 4194304 bytes"))
     }
 
+    #if SLOW_TESTS
     @Test func passwordsAndCertificatesAreUsed() throws {
         let keys = try TemporaryFolder()
         let openssl = try Command.run(
@@ -194,6 +197,7 @@ extension SchemaRegistry {
         guard case .unreachable(let message) = untrusted else { return #expect(Bool(false), "\(untrusted)") }
         #expect(message.contains("certificate"), "\(message)")
     }
+    #endif
 
     @Test(
         arguments: [

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Rules
 
+#if SLOW_TESTS
 @Suite struct AnniversaryTests {
     @Test(
         arguments: [19_900_102, 19_901_230, 19_920_229, 20_240_301] as [Int64],
@@ -22,3 +23,4 @@ import Testing
         }
     }
 }
+#endif

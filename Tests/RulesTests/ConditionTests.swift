@@ -146,6 +146,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test func narrowAndWideNumbersRoundIdentically() {
         var random = RandomSource(seed: 6)
         let limbs = UnsafeMutableBufferPointer<UInt64>.allocate(capacity: 1_000)
@@ -162,6 +163,7 @@ import Testing
         }
         #expect(Exact.absent.rounded(scale: 1) == nil)
     }
+    #endif
 
     @Test func doublesConvertToExactRationals() {
         for (value, expected) in [

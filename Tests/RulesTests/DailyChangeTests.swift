@@ -33,6 +33,7 @@ import Testing
         return random.one(in: 3) ? "\(sides.1) \(symbol) \(sides.0)" : "\(sides.0) \(symbol) \(sides.1)"
     }
 
+    #if SLOW_TESTS
     @Test(arguments: 0..<4)
     func ruleResultNeverChangesBeforeItsTimerFires(block: Int) throws {
         let day = DailyChangeTests.day
@@ -74,6 +75,7 @@ import Testing
         }
         #expect(changes > 15, "too few rules changed their result")
     }
+    #endif
 
     @Test func timersLookFurtherAheadAsRecencyGrows() throws {
         let (day, now) = (DailyChangeTests.day, 20_000 * DailyChangeTests.day)
@@ -90,6 +92,7 @@ import Testing
         #expect(try timerDays("churn_risk > 1") == [31, 155, 651, 2_635])
     }
 
+    #if SLOW_TESTS
     @Test(arguments: ["churn_risk >= 0.7", "churn_risk > 0.9", "expected_orders < 0.4", "expected_spend > 15"])
     func timersFindEveryCrossingAroundAnniversaries(rule: String) throws {
         let (day, now) = (DailyChangeTests.day, 20_000 * DailyChangeTests.day)
@@ -104,6 +107,7 @@ import Testing
         #expect(flips.count >= 3)
         #expect(try changes(of: rule, in: now..<now + 900 * day, customer, scope) == flips)
     }
+    #endif
 
     @Test(arguments: [(Edition.first, 31), (.second, 10)] as [(Edition, Int64)])
     func aPredictionWaitsForItsGuardFromTheSecondEditionOn(edition: Edition, timerDay: Int64) throws {
@@ -131,6 +135,7 @@ import Testing
         return changes
     }
 
+    #if SLOW_TESTS
     /// The tested period includes a leap year. In one zone 1 November 2026 begins twice, and in another 24 April has no
     /// midnight.
     @Test(arguments: 0..<TestZones.all.count)
@@ -166,4 +171,5 @@ import Testing
             }
         }
     }
+    #endif
 }

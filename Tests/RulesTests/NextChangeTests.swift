@@ -13,7 +13,7 @@ import Testing
     private static let day: Int64 = 86_400_000
 
     /// Runs both implementations on every case. Each case is identified by its seed.
-    @Test(arguments: 0..<TestMode.choose(short: 10, long: 40))
+    @Test(arguments: 0..<TestMode.choose(quick: 2, short: 10, long: 40))
     func agreesWithASecondImplementation(block: Int) throws {
         for seed in block * 50..<(block + 1) * 50 { try checkCase(UInt64(seed)) }
     }
@@ -63,6 +63,7 @@ import Testing
         return random.pick(zone.transitions) + random.int64(-2 * day...day)
     }
 
+    #if SLOW_TESTS
     /// If a rule reports that it does not depend on clicks, no click changes its result before the predicted time.
     @Test(arguments: 0..<20)
     func clicksDoNotAffectRulesThatIgnoreThem(block: Int) throws {
@@ -96,6 +97,7 @@ import Testing
         }
         #expect(independentRules > 5)
     }
+    #endif
 
     /// Returns times to check in `from..<to`: both ends, the day boundaries, times derived from the customer's own
     /// events, and some random ones.

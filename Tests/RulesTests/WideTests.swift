@@ -21,6 +21,7 @@ import Testing
     ])
     func acceptsRulesThatNeedWideNumbers(rule: String) { #expect(problem(rule) == nil) }
 
+    #if SLOW_TESTS
     /// Each case is identified by its seed.
     @Test(arguments: 0..<20)
     func agreesWithASecondImplementation(block: Int) throws {
@@ -28,6 +29,7 @@ import Testing
         for seed in block * 100..<(block + 1) * 100 where try checkCase(UInt64(seed)) { wide += 1 }
         #expect(wide > 50, "the generator produced too few wide rules for a meaningful test")
     }
+    #endif
 
     /// Checks one case, stepping from each predicted change to the next. Returns whether the rule needs wide numbers.
     private func checkCase(_ seed: UInt64) throws -> Bool {
@@ -79,6 +81,7 @@ import Testing
         (.number("9", Rational(9, 1)), "*", recency),
     ]
 
+    #if SLOW_TESTS
     /// A rule with wide numbers can be evaluated at the maximum length of 2048 bytes, and is rejected at 2049.
     @Test(arguments: 0..<longest.count)
     func evaluatesRulesOfMaximumLength(number: Int) throws {
@@ -108,9 +111,11 @@ import Testing
             #expect((filled.holds(customer, at: result.until) == .yes) != result.holds)
         }
     }
+    #endif
 
     // MARK: Wide arithmetic
 
+    #if SLOW_TESTS
     @Test func wideIntegersMatchSchoolbookArithmetic() {
         var random = RandomSource(seed: 3)
         withArena { arena in
@@ -126,6 +131,7 @@ import Testing
             }
         }
     }
+    #endif
 
     /// Tries positive and negative values near integers, and values far beyond ±2^47, where the result is only a bound.
     @Test func floorsAndCeilings() {

@@ -315,6 +315,7 @@ import Testing
         ]
     }
 
+    #if SLOW_TESTS
     @Test(arguments: [
         "rfm.tier.changed.v1", "rfm.lifecycle.changed.v1", "rfm.size.changed.v1", "rfm.churn.warning.raised.v1",
         "rfm.churn.warning.resolved.v1", "rfm.downgrade.pending.v1", "rfm.downgrade.withdrawn.v1",
@@ -351,6 +352,7 @@ import Testing
         #expect(try EventSchemaTests.validate([text])[0].errors == [])
         #expect(try EventSchemaTests.validate([text], closed: true)[0].errors != [])
     }
+    #endif
 
     private static func object(_ line: String) throws -> [String: Any] {
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])

@@ -9,6 +9,7 @@ import Testing
 
 @testable import Config
 
+#if SLOW_TESTS
 @Suite(
     .enabled(
         if: ProcessInfo.processInfo.environment["RFMD_TEST_DATA"] != nil,
@@ -141,3 +142,4 @@ struct AdaptiveOnRealShopsTests {
         #expect(adaptive <= 0.6 * fixed, "\(rates)")
     }
 }
+#endif

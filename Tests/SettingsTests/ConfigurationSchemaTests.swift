@@ -71,6 +71,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     /// When the loader finds an unknown key, its error lists every key that it looked up in that section.
     @Test func everySectionHasTheSameKeysAsTheLoader() throws {
         let sections = positions.filter { $0.node["properties"] != nil }
@@ -100,6 +101,7 @@ import Testing
             }
         }
     }
+    #endif
 
     // MARK: Validating files
 
@@ -145,6 +147,7 @@ import Testing
         return errors
     }
 
+    #if SLOW_TESTS
     @Test func everyExampleIsValid() throws {
         let folders = ["Config", "docs/examples", "Sources/App/Settings", "Tests/IntakeTests/Topics"]
         let paths =
@@ -166,6 +169,7 @@ import Testing
             #expect(errors == [], "\(name)")
         }
     }
+    #endif
 
     @Test func typicalMistakesFailInTheSchemaAndTheLoader() throws {
         let mistakes = [

@@ -42,6 +42,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
 
 /// The suite is serialised because its tests share the process environment.
 @Suite(.serialized) struct ConfigurationTests {
+    #if SLOW_TESTS
     /// `bad-NAME.yaml` has one error and `good-NAME.yaml` has none. Each has a matching `.txt` file with the expected
     /// output. Set `UPDATE=1` to regenerate those files.
     @Test(arguments: try Repository.files("Tests/SettingsTests/Fixtures", suffixes: [".yaml"]))
@@ -52,13 +53,14 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
             try actual.write(to: Repository.root.appending(path: expected), atomically: true, encoding: .utf8)
         }
         let committed = try Repository.text(expected)
-        #expect(actual == committed, "review the difference, then run: UPDATE=1 swift test --filter ConfigurationTests")
+        #expect(actual == committed, "review the difference, then run: UPDATE=1 make test ONLY=ConfigurationTests")
         #expect((actual == "ok\n") == path.contains("/good-"), "\(path)")
         // A single error is reported exactly once.
         if path.contains("/bad-") {
             #expect(actual.split(separator: "\n").count { $0.contains(": error: ") } == 1, "\(path)")
         }
     }
+    #endif
 
     @Test func validateExitsWithTheConfigurationErrorCode() {
         let fixtures = Repository.root.appending(path: "Tests/SettingsTests/Fixtures")
@@ -219,6 +221,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(mapping.kindSource == .constant("order completed"))
     }
 
+    #if SLOW_TESTS
     @Test func expandsTheEnvironment() throws {
         setenv("RFMD_TEST_ZONE", "Europe/Berlin", 1)
         setenv("RFMD_TEST_EMPTY", "", 1)
@@ -249,6 +252,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         setenv("RFMD_TEST_ZONE", "UTC\nworkers: 7", 1)
         #expect(try zone("$RFMD_TEST_ZONE").contains("unknown time zone"))
     }
+    #endif
 
     /// Returns whether an input with these keys goes through the intake, which is the mapping stage.
     private func usesIntake(_ keys: String) throws -> Bool {
@@ -397,6 +401,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(found.allSatisfy { $0.snippet != nil })
     }
 
+    #if SLOW_TESTS
     /// Truncates a valid file at many positions. Each prefix must either load or be rejected with an error.
     @Test func truncatedConfigurationIsLoadedOrRejected() throws {
         let text = try Repository.text("Tests/SettingsTests/Fixtures/good-whole.yaml")
@@ -420,4 +425,5 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
             try SettingsLoader.load(text: large, file: "f", origin: .operatorFile) { _, _ in }
         }
     }
+    #endif
 }

@@ -52,6 +52,7 @@ import Testing
         #expect(file.settings.yaml(replacing: file.settings).isEmpty)
     }
 
+    #if SLOW_TESTS
     @Test(arguments: Configuration.presetNames) func aPresetExpandsAsInTheFile(name: String) throws {
         let edits = try #require(Configuration.definitions(ofPreset: name)).map { edit($0.kind, $0.name, $1) }
         #expect(try moved(edits).version == Self.load(["preset": "[four-tier, personas, \(name)]"]).version)
@@ -71,6 +72,7 @@ import Testing
             #expect(edited.version.playbooks[1].arms[0].parameters == ["rank": text])
         }
     }
+    #endif
 
     @Test func removalsCanBeMovedIntoTheFile() throws {
         #expect(try moved([edit(.ladder, "lifecycle", nil)]).version.ladders.map(\.name) == ["tier"])
@@ -89,6 +91,7 @@ import Testing
         #expect(change.base == Digest(of: Array(#"{"name":"big","when":"orders_total > ${RFMD_UNSET:-5}"}"#.utf8)))
     }
 
+    #if SLOW_TESTS
     @Test func anInvalidEditIsRefusedByFieldAndLeavesTheOthers() {
         // The playbook needs the tag, which was edited after it.
         let good = [
@@ -119,6 +122,7 @@ import Testing
         #expect(refusal(many) == "playbooks.p\(Limits.playbooks)")
         #expect(refusal(many + [edit(.playbook, "back", nil)]) == nil)
     }
+    #endif
 
     @Test func aPlaybookKeepsItsConsentAndDestinationsKeepTheirEvents() throws {
         let edited = try moved([

@@ -57,6 +57,7 @@ import Testing
         #expect(wide.hasSuffix("^") && wide.split(separator: "\n").last?.count == 4 + 27 + 2 + 1, "\(wide)")
     }
 
+    #if SLOW_TESTS
     @Test func aSnippetIsNotLongerThanALine() throws {
         let long = String(repeating: "x", count: 200_000)
         let errorText = try errorText(
@@ -83,6 +84,7 @@ import Testing
         #expect(
             zero == ["f:2:4: error: not valid YAML: control characters are not allowed\n      a\u{FFFD}b\n       ^"])
     }
+    #endif
 
     /// An editor may save the file as UTF-16, and text copied from a web page may contain non-breaking spaces.
     @Test func utf16AndNonBreakingSpacesAreAccepted() throws {

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct CommandTests {
+    #if SLOW_TESTS
     @Test func printsCountsAndAReproductionCommand() throws {
         let program = try SeedTests.program()
         let passingRun = try Command.run(program, ["--seeds", "12", "--first", "5"])
@@ -28,8 +29,8 @@ import Testing
         let folder = try TemporaryFolder()
         let path = try folder.write("", to: "output")
         let process = Process()
-        process.executableURL = URL(filePath: try SeedTests.program())
-        process.arguments = ["--seeds", "15", "--jobs", "1"]
+        process.executableURL = URL(filePath: "/usr/bin/prlimit")
+        process.arguments = ["--core=0", try SeedTests.program(), "--seeds", "15", "--jobs", "1"]
         process.standardOutput = try FileHandle(forWritingTo: URL(filePath: path))
         try process.run()
         var child: pid_t?
@@ -46,6 +47,7 @@ import Testing
         #expect(output.matches(of: /seed \d+: trapped; reproduce with 'make simulate SEED=\d+'/).count == 1)
         #expect(output.hasSuffix("14 passed, 1 failed\n"), "\(output)")
     }
+    #endif
 
     private static func children(of process: pid_t) throws -> [pid_t] {
         let threads = try FileManager.default.contentsOfDirectory(atPath: "/proc/\(process)/task")

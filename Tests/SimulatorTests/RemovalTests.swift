@@ -87,6 +87,7 @@ import Worker
         }
     }
 
+    #if SLOW_TESTS
     /// After a change of rules, the engine re-evaluates every customer in a sweep, which takes several steps.
     @Test func removalsDuringASweepAndASnapshot() throws {
         let (shard, count) = (try TestShard(rules: 0), Limits.deadlinesPerSlice + 50)
@@ -115,6 +116,7 @@ import Worker
         try restored.finishRestore()
         #expect(restored.stateDigest() == digest)
     }
+    #endif
 
     @Test func newRulesAreNotAppliedToASuspendedCustomer() throws {
         let shard = try TestShard(rules: 0)
@@ -140,6 +142,7 @@ import Worker
         #expect(receiver.engine.clock == Self.start)
     }
 
+    #if SLOW_TESTS
     @Test func joinBeyondTheEntryLimitKeepsEveryOrder() throws {
         let (shard, orders) = (try TestShard(rules: 2), Limits.entriesPerCustomer / 2 + 10)
         // Suspended customers are not evaluated after each order, which keeps this test fast.
@@ -151,4 +154,5 @@ import Worker
         #expect(shard.engine.overfullMerges == 1 && shard.engine.suspendedCount == 0)
         #expect(CustomerReader(shard.engine).features(0).ordersTotal == Int64(2 * orders))
     }
+    #endif
 }

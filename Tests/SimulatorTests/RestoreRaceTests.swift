@@ -8,6 +8,7 @@ import Worker
 @testable import Intake
 @testable import Simulator
 
+#if SLOW_TESTS
 @Suite struct RestoreRaceTests {
     /// Starts a process while a restore is running, and lets the restore write the rest `delay` ms later. Returns the
     /// customers of the events that the intake has written, unless the process refused to start.
@@ -82,3 +83,4 @@ import Worker
         }
     }
 }
+#endif

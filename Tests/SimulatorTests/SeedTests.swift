@@ -2,7 +2,7 @@
 // mutation must be detected. A mutation is a deliberately injected bug.
 //
 // The seeds run in this process, in a debug build, which checks arithmetic, exclusive access and assertions throughout
-// the daemon. `make simulate` runs many more seeds on the release build.
+// the daemon. `make test-all` and `make simulate` run many more seeds.
 import Foundation
 import Synchronization
 import TestSupport
@@ -21,9 +21,9 @@ import Testing
         return outcome
     }
 
-    /// `everyKindOfFaultOccurs` checks the first 90 seeds.
-    @Test(arguments: [UInt64](9..<TestMode.choose(short: 10, long: 100))) func guaranteesHoldForEverySeed(block: UInt64)
-    {
+    /// Each block has ten seeds. Outside `make test`, `everyKindOfFaultOccurs` checks the first 90 seeds.
+    @Test(arguments: TestMode.choose(quick: 0..<4, short: 9..<10, long: 9..<100) as Range<UInt64>)
+    func guaranteesHoldForEverySeed(block: UInt64) {
         for seed in block * 10 + 1...block * 10 + 10 {
             let outcome = outcome(of: seed)
             #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
@@ -31,6 +31,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     /// Seeds that once found bugs. They involve a snapshot rename undone by a power failure, a recreated input, records
     /// deleted from an input that is no longer read, a journal that is trimmed while being read, and a clock that is
     /// only briefly correct.
@@ -121,6 +122,7 @@ import Testing
         }
         #expect(all.salvages >= 3 && all.recounts >= 3, "\(all.summary)")
     }
+    #endif
 
     @Test func documentationListsEveryWaiver() throws {
         let page = try Repository.text("docs/development/simulation.md")
@@ -128,6 +130,7 @@ import Testing
         #expect(documented == Waiver.allCases.map { "\($0)" })
     }
 
+    #if SLOW_TESTS
     @Test func aSeedProducesTheSameRunEveryTime() {
         for seed: UInt64 in 1...5 {
             var traces: [[String]] = [[], []]
@@ -145,6 +148,7 @@ import Testing
             #expect(runs[0].outputText.hasSuffix("1 passed, 0 failed\n"))
         }
     }
+    #endif
 
     /// Returns the path of this build's `rfmd-simulate`, which is next to the test executable.
     static func program() throws -> String {
@@ -154,12 +158,14 @@ import Testing
 
     private static let generalMutations = Mutation.allCases.filter { !$0.needsIdentity && !$0.needsRestore }
 
+    #if SLOW_TESTS
     @Test(arguments: generalMutations) func everyMutationIsDetected(mutation: Mutation) {
         let seeds = 1...UInt64(mutation.seedBudget)
         #expect(
             seeds.contains { !Simulation.run($0, mutation: mutation).passed },
             "\(mutation.rawValue) was not detected in \(mutation.seedBudget) seeds")
     }
+    #endif
 
     /// Maps each merge, erasure or restore mutation to a substring of the violation message that it should trigger.
     private static let violations: [Mutation: String] = [
@@ -190,6 +196,7 @@ import Testing
         .recountSkipsRecord: "ends with the orders",
     ]
 
+    #if SLOW_TESTS
     @Test(arguments: Mutation.allCases.filter { $0.needsIdentity || $0.needsRestore })
     func everyMutationOfMergesErasuresAndRestoresIsDetected(mutation: Mutation) throws {
         let violation = try #require(Self.violations[mutation])
@@ -211,6 +218,7 @@ import Testing
                 Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
             })
     }
+    #endif
 
     /// The audit lets the ledger lack a finished one-off campaign, but no other entry.
     @Test func aMissingEntryInTheLedgerIsDetected() {
@@ -222,6 +230,7 @@ import Testing
         #expect(isDetected)
     }
 
+    #if SLOW_TESTS
     /// A follower keeps a copy of the daemon's state by replaying every committed batch. It therefore reports a
     /// mismatch while the daemon is running, even if no recovery takes place.
     @Test func followerDetectsAReplayMismatch() {
@@ -230,6 +239,7 @@ import Testing
                 Simulation.run(seed, mutation: .recordCutShort).violations.contains { $0.hasPrefix("the follower: ") }
             })
     }
+    #endif
 
     @Test func documentationListsEveryMutationAndItsSeeds() throws {
         let page = try Repository.text("docs/development/simulation.md")

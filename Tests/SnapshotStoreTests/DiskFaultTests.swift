@@ -230,6 +230,7 @@ import Worker
         #expect(folder.names == [])
     }
 
+    #if SLOW_TESTS
     /// Fills up a real file system. This runs only where the tests are allowed to mount one.
     @Test(.enabled(if: Tmpfs.canMount, "mounting a file system needs root and an unrestricted container"))
     func theDiskIsFull() throws {
@@ -251,6 +252,7 @@ import Worker
         #expect(try storage.chunks(of: identity(batch: 1)).map(\.count) == [100_000])
         #expect(storage.prune(group: "rfmd", shard: 3, keep: 1) { _ in true } == 3)
     }
+    #endif
 }
 
 /// A thread-safe counter that returns 0, 1, 2 and so on.

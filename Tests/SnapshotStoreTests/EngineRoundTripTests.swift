@@ -91,7 +91,9 @@ import Worker
         try engine.finishRestore()
     }
 
-    @Test(arguments: [(1, 5_000), (2, 5_000), (3, 20_000), (4, 40_000)] as [(UInt64, Int)])
+    private static let seedsAndLimits: [(UInt64, Int)] = [(1, 5_000), (2, 5_000), (3, 20_000), (4, 40_000)]
+
+    @Test(arguments: seedsAndLimits.prefix(TestMode.isQuick ? 1 : .max))
     func restoredEngineBehavesLikeTheOriginal(seed: UInt64, limit: Int) throws {
         let script = EventScript(seed: seed, customers: 2_500, slices: 450, eventsPerSlice: 30)
         let engine = Engine(rules: EngineRoundTripTests.rules, hashKey: seed)
@@ -116,6 +118,7 @@ import Worker
         #expect(restored.stateDigest() == engine.stateDigest())
     }
 
+    #if SLOW_TESTS
     /// More timers are due than one slice can fire. Both engines must continue with the same remaining timers.
     @Test(arguments: [11] as [UInt64])
     func snapshotDuringATimerBacklogIsRestored(seed: UInt64) throws {
@@ -145,6 +148,7 @@ import Worker
         #expect(throws: Engine.CorruptState.self) { try withoutOldRules.restoreHeader(header.bytes, oldRules: nil) }
         try compare(engine, script, seed, rules: EngineRoundTripTests.laterRules, oldRules: EngineRoundTripTests.rules)
     }
+    #endif
 
     private func compare(_ engine: Engine, _ script: EventScript, _ seed: UInt64, rules: Ruleset, oldRules: Ruleset?)
         throws

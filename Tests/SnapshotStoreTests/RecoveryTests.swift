@@ -195,6 +195,7 @@ import Testing
         engine.finishSlice(advancingTo: 40 * day)
     }
 
+    #if SLOW_TESTS
     /// A rules version added an input, and records that were read from that input have since been deleted. Without a
     /// later snapshot, the state cannot be recovered.
     @Test func deletedRecordsOfAnAddedInputAreReported() throws {
@@ -232,6 +233,7 @@ import Testing
             if let expectedMessage { #expect(text?.contains(expectedMessage) == true, "\(text ?? "")") }
         }
     }
+    #endif
 
     /// A journal belongs to one consumer group. If two groups start writing to it at once, the first genesis wins.
     @Test func theJournalOfAnotherGroupIsRefused() throws {

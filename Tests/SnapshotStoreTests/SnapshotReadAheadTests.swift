@@ -92,6 +92,7 @@ import Worker
         #expect(counters.bytesRead.load(ordering: .relaxed) == before)
     }
 
+    #if SLOW_TESTS
     @Test func readAheadStopsAtItsLimit() throws {
         let counters = CountingExecutorFactory()
         let storage = try counters.storage(folder)
@@ -142,6 +143,7 @@ import Worker
         #expect(seen == Array(chunks[..<damaged]))
         try expectAllEnded(counters)
     }
+    #endif
 
     @Test(arguments: [1, 2, 20]) func cancelledLoadEndsItsExecutor(after count: Int) throws {
         let counters = CountingExecutorFactory()

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @Suite struct DeliverUnitTests {
+    #if SLOW_TESTS
     @Test(arguments: ["rfmd-deliver.service", "rfmd-receive.service", "rfmd-serve.service"])
     func unitVerifiesAndIsHardened(name: String) throws {
         let folder = try TemporaryFolder()
@@ -17,6 +18,7 @@ import Testing
         #expect(exposure.status == 0, "\(exposure.outputText)")
         withExtendedLifetime(folder) {}
     }
+    #endif
 
     /// The cockpit is the process that serves rfmd's web page. The sender queries it through a Unix socket.
     @Test func senderMayOpenTheCockpitsSocket() throws {

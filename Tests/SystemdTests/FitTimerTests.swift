@@ -16,6 +16,7 @@ import Testing
         #expect(exposure.status == 0, "\(exposure.outputText)\(exposure.errorText)")
     }
 
+    #if SLOW_TESTS
     /// Between them, these zones skip each hour from 22:00 to 04:00 on one night of 2027.
     @Test(arguments: [
         "Pacific/Easter", "America/Nuuk", "Africa/Cairo", "Europe/London", "Europe/Berlin", "Europe/Athens",
@@ -31,6 +32,7 @@ import Testing
             #expect(last?.contains("2027-12-31") == true, "\(unit): \(run.errorText)")
         }
     }
+    #endif
 
     @Test func aFailedBackupIsRetriedUnlessTheConfigurationIsWrong() throws {
         let lines = try Repository.text("systemd/rfmd-backup.service").split(separator: "\n")

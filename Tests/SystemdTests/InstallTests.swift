@@ -19,6 +19,7 @@ import Testing
         return found
     }
 
+    #if SLOW_TESTS
     @Test func installAndUninstallCoverEveryFile() throws {
         let folder = try TemporaryFolder()
         let binary = try Repository.binary()
@@ -60,6 +61,7 @@ import Testing
         #expect(Array(try files(folder.url).keys) == ["etc/rfmd/rfmd.yaml"], "uninstalling must keep the configuration")
         #expect(!FileManager.default.fileExists(atPath: folder.url("opt/rfmd/lib/systemd/system/rfmd.service.d").path))
     }
+    #endif
 
     @Test func existingConfigurationIsKept() throws {
         let folder = try TemporaryFolder()

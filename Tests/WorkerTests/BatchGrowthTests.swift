@@ -6,6 +6,7 @@ import Worker
 
 @testable import Bench
 
+#if SLOW_TESTS
 @Suite struct BatchGrowthTests {
     /// Runs a worker over 40,000 records with a frozen clock, and returns the number of batches. Every loop iteration
     /// but the last is full: it applies enough records for the worker to count as lagging.
@@ -35,3 +36,4 @@ import Worker
         #expect(try batches { $0.lingerMilliseconds = 0 } > 2, "every batch is old enough")
     }
 }
+#endif

@@ -12,6 +12,7 @@ import Testing
     private let id = Array("ann".utf8)
     private let refusal = ContactHistory.Statement("mail", at: Workload.start, isRefusal: true)
 
+    #if SLOW_TESTS
     /// A history has 9 bytes, and 26 for each `newsletter_NN`. The default `again` of 30 days covers five campaigns.
     @Test func aYearOfWeeklyCampaignsWritesTheSameEachWeek() throws {
         let sizes = try LedgerBench(customers: 5).run().sizes
@@ -20,6 +21,7 @@ import Testing
         let keyBytes = "contacts:bench:0/".utf8.count + 12 + 1 + 32
         #expect(weekly.suffix(44).allSatisfy { $0 == 5 * (keyBytes + 9 + 26 * 5) })
     }
+    #endif
 
     private func time(week: Int) -> Int64 { Workload.start + 7 * Int64(week) * Self.day }
 

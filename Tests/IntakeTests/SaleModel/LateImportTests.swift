@@ -47,6 +47,7 @@ import Worker
         #expect(try buyers(after: [S.order(charge: "ch_000000001")], importing: [renewal]) == ["7 2 8590"])
     }
 
+    #if SLOW_TESTS
     @Test func aSaleThatWouldCountTwiceStillStopsTheImport() throws {
         let payment = payments("ch_000000001,\(S.time(5)),42.95,0,eur,Paid,cus_1,ann@example.org,")
         let cases = [
@@ -58,6 +59,7 @@ import Worker
             #expect("\(String(describing: failure))".contains("so it would count twice"))
         }
     }
+    #endif
 
     @Test func aStrangersCookieStopsNoImport() throws {
         let purchase = S.tracked(order: "2600")
@@ -65,6 +67,7 @@ import Worker
         #expect(found == ["ann@example.org 1 4295", "cookie 1 3800"])
     }
 
+    #if SLOW_TESTS
     @Test func anAnonymousPaymentsRefundReachesItsOrder() throws {
         let export = payments(
             "ch_000000001,\(S.time(5)),42.95,10.00,eur,Paid,,,",
@@ -75,4 +78,5 @@ import Worker
         #expect(try buyers(after: [], importing: [export], [order()]) == expected)
         #expect(try buyers(after: [S.order(charge: "ch_000000001")], importing: [export]) == expected)
     }
+    #endif
 }

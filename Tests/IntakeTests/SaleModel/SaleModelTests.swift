@@ -14,6 +14,7 @@ import Worker
 
     init() throws { folder = try TemporaryFolder() }
 
+    #if SLOW_TESTS
     @Test func webhooksGiveTheTruthAndRestartsChangeNoByte() throws {
         let configurations = try InventedShop.Platform.allCases.map { try configuration($0) }
         var verdict = Verdict()
@@ -46,6 +47,7 @@ import Worker
         let configuration = try configuration(.woocommerce)
         #expect(try findsAFault { try run($0, configuration, seed: 1, restarts: true, forgetting: prefix) })
     }
+    #endif
 
     @Test func aWrongSettingIsFound() throws {
         let configuration = try configuration(.woocommerce, overlap: "none")

@@ -90,7 +90,7 @@ final class Client {
     private static let faultInterceptorName = "thread-faults"
 
     /// An `on_new` interceptor. librdkafka starts its threads with every signal blocked, so without it a crash in one
-    /// of them would end the process without a word.
+    /// of them would end the process without a message.
     private static let reportThreadFaults:
         @convention(c) (
             OpaquePointer?, OpaquePointer?, UnsafeMutableRawPointer?, UnsafeMutablePointer<CChar>?, Int
