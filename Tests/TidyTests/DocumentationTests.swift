@@ -117,14 +117,32 @@ import Testing
         }
     }
 
-    private func testNames() throws -> Set<String> {
+    /// Returns the names of the test functions, or only of those that `make test` runs.
+    private func testNames(onlyQuick: Bool = false) throws -> Set<String> {
         var tests: Set<String> = []
         for path in try Repository.files("Tests", suffixes: [".swift"]) {
-            for match in try Repository.text(path).matches(of: /@Test[^{]*? func (\w+)/.dotMatchesNewlines()) {
-                tests.insert(String(match.1))
+            if onlyQuick && path.hasPrefix("Tests/BrokerTests/") { continue }
+            var (isSlow, followsAttribute) = (false, false)
+            for line in try Repository.text(path).utf8.split(separator: UInt8(ascii: "\n")).map({ String($0)! }) {
+                if line.hasSuffix("#if SLOW_TESTS") || line.hasSuffix("#endif") { isSlow = line.hasSuffix("TESTS") }
+                if line.containsBytes(of: "@Test") { followsAttribute = true }
+                guard followsAttribute, line.containsBytes(of: "func "), let name = line.firstMatch(of: /func (\w+)/)
+                else { continue }
+                followsAttribute = false
+                if !(onlyQuick && isSlow) { tests.insert(String(name.1)) }
             }
         }
         return tests
+    }
+
+    @Test func everyGuaranteeHasATestInCI() throws {
+        let inCI = try testNames(onlyQuick: true).union(
+            Repository.text(".ci/run").split(whereSeparator: \.isWhitespace).map(String.init))
+        let rows = try Repository.text("docs/guarantees.md").split(separator: "\n").filter { $0.hasSuffix("` |") }
+        #expect(rows.count > 10)
+        for row in rows {
+            #expect(row.split(separator: "`").contains { inCI.contains(String($0)) }, "CI runs no test of \(row)")
+        }
     }
 
     /// Checks that each guarantee names the tests that verify it, and that those tests exist.
