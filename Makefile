@@ -91,17 +91,15 @@ profile: packages-test
 # Package.swift compiles the test targets that RFMD_TESTS lists, or without it the quick tests.
 TARGETS = $(sort $(shell for name in $(ONLY); do \
     { ls -d Tests/*Tests | grep -x "Tests/$$name"; grep -rlE "(func|struct|class) $$name\b" Tests/*Tests; } | cut -d / -f 2; done))
-# Builds what the tests run with the function $(1), and then the products $(2).
-build-test-programs = for product in rfmd rfmd-simulate $(2); do $(call $(1),--product $$product) || exit; done
 
 ifeq ($(ONLY),)
 test: packages-test
-	@$(call build-test-programs,debug-build,rfmdPackageTests)
+	@$(call debug-build,--build-tests)
 	env -u KAFKA_HOME -u RFMD_TEST_DATA RFMD_BINARY=$(DEVELOPMENT)/rfmd RFMD_TEST_QUICK=1 \
 	    python3 -B Tests/run.py $(DEVELOPMENT) --parts code oracle simulator serve
 else
 test: packages-test $(if $(filter Page%,$(ONLY)),browser)
-	@export RFMD_TESTS="$(TARGETS)"; $(call build-test-programs,debug-build,$(if $(TARGETS),rfmdPackageTests))
+	@export RFMD_TESTS="$(TARGETS)"; $(call debug-build,--build-tests)
 	RFMD_BINARY=$(DEVELOPMENT)/rfmd python3 -B Tests/run.py $(DEVELOPMENT) --only $(ONLY)
 endif
 
@@ -118,7 +116,7 @@ run-parts = $(if $(ONLY)$(filter-out build,$(call parts,$(1))),$(if $(ONLY),,$(r
     python3 -B Tests/run.py $(OPTIMISED) --parts $(call parts,$(1)) --only $(ONLY),true)
 
 build-tests: packages-test
-	@export RFMD_TESTS=all; $(call build-test-programs,optimised-build,rfmdPackageTests)
+	@export RFMD_TESTS=all; $(call optimised-build,--build-tests)
 
 test-all: $(if $(filter code,$(call parts,$(ALL_PARTS))),lint) \
     $(if $(filter browser Page%,$(call parts,$(ALL_PARTS)) $(ONLY)),browser) build-tests
