@@ -110,10 +110,14 @@ RELEASE_PARTS := build code oracle simulator serve log kafka served-shop kafka-s
 ALL_PARTS := $(RELEASE_PARTS) browser seeds
 # Returns the chosen ones among the parts $(1). Those are all of them, unless PART or ONLY is set.
 parts = $(if $(filter-out $(1),$(PART)),$(error PART must be among: $(1)),$(or $(PART),$(if $(ONLY),,$(1))))
-require-variables = $(foreach name,KAFKA_HOME RFMD_TEST_DATA,$(if $(filter undefined,$(origin $(name))), \
-    $(error set $(name) (docs/development/testing.md), or add $(name)= to skip the tests that need it)))
-run-parts = $(if $(ONLY)$(filter-out build,$(call parts,$(1))),$(if $(ONLY),,$(require-variables)) \
+run-parts = $(if $(ONLY)$(filter-out build,$(call parts,$(1))), \
     python3 -B Tests/run.py $(OPTIMISED) --parts $(call parts,$(1)) --only $(ONLY),true)
+
+# A run that has skipped the broker or the data sets by mistake must not count as passed.
+ifneq ($(and $(filter test-all test-release long,$(MAKECMDGOALS)),$(if $(ONLY),,$(filter-out build,$(or $(PART),all)))),)
+$(foreach name,KAFKA_HOME RFMD_TEST_DATA,$(if $(filter undefined,$(origin $(name))), \
+    $(error Set $(name), or add $(name)= to skip the tests that need it. See docs/development/testing.md)))
+endif
 
 build-tests: packages-test
 	@export RFMD_TESTS=all; $(call optimised-build,--build-tests)
