@@ -197,7 +197,7 @@ soak:
 UNDEFINED := -fsanitize=undefined -fsanitize-trap=undefined
 sanitize: build packages-test
 	ASAN_OPTIONS=detect_leaks=0 RFMD_BINARY=$(CURDIR)/.build/release/rfmd RFMD_OPTIMISED=1 RFMD_TESTS=all \
-	    swift test --sanitize=address --scratch-path .build/address --no-parallel --disable-xctest \
+	    swift test --sanitize=address --scratch-path .build/address --no-parallel --disable-xctest --enable-swift-testing \
 	    $(foreach flag,$(UNDEFINED),-Xcc $(flag) -Xcxx $(flag)) \
 	    --skip 'BrokerTests|SimulatorTests|SystemdTests|DemoTests|OracleTests'
 
