@@ -143,7 +143,7 @@ page: browser
 # Regenerates the manual's pictures from the demo. If BINARY is given, it runs that file instead of building.
 screenshots: browser $(if $(filter file,$(origin BINARY)),dev)
 	@$(call packages,pngquant)
-	$(BROWSER)/bin/python Tests/Page/screenshots.py $(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY)) docs/images
+	$(BROWSER)/bin/python Tests/Page/screenshots.py $(if $(filter file,$(origin BINARY)),$(DEVELOPMENT)/rfmd,$(BINARY)) docs/images
 
 browser:
 	@$(call packages,chromium-headless-shell fonts-noto-cjk nodejs python3-venv)
@@ -153,7 +153,7 @@ browser:
 # If BINARY is given, it runs that file instead of building.
 SHOP := $(RECEIVERS)/bin/python -B Tests/Shop/story.py
 shop: packages-test $(if $(filter file,$(origin BINARY)),dev)
-	RFMD_BINARY=$(if $(filter file,$(origin BINARY)),.build/debug/rfmd,$(BINARY)) $(SHOP) $(OPTIONS)
+	RFMD_BINARY=$(if $(filter file,$(origin BINARY)),$(DEVELOPMENT)/rfmd,$(BINARY)) $(SHOP) $(OPTIONS)
 
 # Runs SEEDS seeds from FIRST on all cores, or one SEED with its trace. MUTATION adds a deliberate bug (docs/development/simulation.md).
 SEEDS ?= 1000

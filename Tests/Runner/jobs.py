@@ -8,7 +8,8 @@ import subprocess
 import sys
 import typing
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from processes import ROOT
+
 IS_LONG = os.environ.get("RFMD_TEST_LONG") == "1"
 
 
