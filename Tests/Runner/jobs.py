@@ -46,11 +46,11 @@ BROKER, TRANSPORT = "BrokerTests.BrokerTests", "BrokerTests.TransportTests"
 PART_OF = {
     BROKER: "kafka", TRANSPORT: "log", "OracleTests": "oracle", "SimulatorTests": "simulator", "ServeTests": "serve",
 }
-ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos"}
+ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos", "WallClockTime"}
 # These start first, so that the jobs end together. Add what the table shows to be slow.
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport",
-    "ContactLedgerRecovery", "WallClockTime", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial",
+    "ContactLedgerRecovery", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial",
     "Repairs", "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract", "ServeTests",
     "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
