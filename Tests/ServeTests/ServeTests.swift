@@ -10,10 +10,11 @@ import Testing
         #expect(run.status == 0, "\(run.outputText)\(run.errorText)")
     }
 
-    @Test func powerCutsLoseNothing() throws { try run("power_cuts.test_nothing_") }
+    @Test func powerCutsLoseNothing() throws {
+        try run(TestMode.isQuick ? "power_cuts.test_nothing_acknowledged" : "power_cuts")
+    }
 
     #if SLOW_TESTS
-    @Test func rarePowerCutsLoseNothingAndAMissingSyncIsFound() throws { try run("power_cuts.test_a_") }
     @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
