@@ -136,8 +136,8 @@ import Testing
     }
 
     @Test func everyGuaranteeHasATestInCI() throws {
-        let inCI = try testNames(onlyQuick: true).union(
-            Repository.text(".ci/run").split(whereSeparator: \.isWhitespace).map(String.init))
+        let commands = try Repository.text(".ci/run").replacing(/#.*/, with: "")
+        let inCI = try testNames(onlyQuick: true).union(commands.matches(of: /\w+/).map { String($0.output) })
         let rows = try Repository.text("docs/guarantees.md").split(separator: "\n").filter { $0.hasSuffix("` |") }
         #expect(rows.count > 10)
         for row in rows {
