@@ -1,7 +1,6 @@
 """Starts, signals and waits for the test's own processes, gives them ports, and talks to them over HTTP."""
 
 import contextlib
-import ctypes
 import http.client
 import pathlib
 import re
@@ -16,7 +15,8 @@ from collections.abc import Callable, Iterator, Mapping
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # No wait comes near this on an idle machine, but the other tests share the cores.
 TIMEOUT = 300
-PR_SET_PDEATHSIG, PRCTL = 1, ctypes.CDLL(None).prctl
+# The kernel kills a command that starts with this when the thread that started it ends.
+TIED = ["setpriv", "--pdeathsig", "KILL", "--"]
 
 
 def wait_for(what: str, condition: Callable[[], object], seconds: float = TIMEOUT, every: float = 0.2) -> None:
@@ -65,11 +65,6 @@ def request(
         connection.close()
 
 
-def die_with_parent() -> None:
-    """A child that calls this is killed when the thread that started it ends."""
-    PRCTL(PR_SET_PDEATHSIG, signal.SIGKILL)
-
-
 def keep_cores(folder: pathlib.Path) -> None:
     """Moves the core files below a folder into the working directory, where Tests/run.py looks for them."""
     for path in list(folder.rglob("core*")):
@@ -90,8 +85,8 @@ class Service:
         with open(self.log_file, "ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen(
-                f"exec {self.command}", shell=True, cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log, preexec_fn=die_with_parent)
+                [*TIED, "/bin/sh", "-c", f"exec {self.command}"], cwd=self.folder, env=self.environment,
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def stop(self, how: signal.Signals = signal.SIGTERM) -> None:
         self.process.send_signal(how)

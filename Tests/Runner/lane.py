@@ -12,9 +12,8 @@ import xml.etree.ElementTree
 
 import cores
 from jobs import BROKER, TRANSPORT, Job, Kind
+from processes import TIED
 
-# The kernel kills a process that starts with this if run.py dies.
-TIED = ["setpriv", "--pdeathsig", "KILL", "--"]
 # An error or Ctrl-C sets this, which kills the jobs.
 ABORTED = threading.Event()
 

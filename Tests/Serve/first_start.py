@@ -14,7 +14,7 @@ import threading
 import urllib.parse
 from collections.abc import Iterator
 
-from processes import TIMEOUT, die_with_parent, request, wait_for
+from processes import TIED, TIMEOUT, request, wait_for
 from served_shop import RFMD, WELCOME, Shop, expect, expect_words
 from silence import START, append, purchase
 
@@ -61,9 +61,9 @@ def serving_at_terminal(shop: Shop, **environment: str) -> Iterator[Terminal]:
     def prepare() -> None:
         os.login_tty(theirs)
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-        die_with_parent()
 
-    process = subprocess.Popen([RFMD, "serve"], cwd=shop.folder, env=shop.environment | environment, preexec_fn=prepare)
+    process = subprocess.Popen(
+        [*TIED, RFMD, "serve"], cwd=shop.folder, env=shop.environment | environment, preexec_fn=prepare)
     os.close(theirs)
     try:
         yield Terminal(ours)
