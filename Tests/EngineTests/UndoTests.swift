@@ -176,6 +176,27 @@ extension Engine {
         #expect(events.count { $0.customer == "c1" && $0.summary == "tier gold -> member" } == 1)
     }
 
+    /// A backup from the day of an edit is restored after its undo. `c0` was in a grace period, and `c1` has moved up.
+    @Test func anUndoDuringACatchUpIsAnnouncedAtItsEnd() throws {
+        let engine = try shopWithAWithdrawnDowngrade()
+        engine.beginCatchUp(restoredAt: time(ofDay: 11), isComplete: true)
+        #expect(try engine.run(under: Shop(window: "spend(10d)").rules()).isEmpty)
+        engine.hasReadGap = true
+        #expect(try engine.summaries() == ["c0 pending tier gold -> member", "c1 tier gold -> member"])
+    }
+
+    /// The edit has withdrawn the pending downgrade of `c0`, and has made `c1` gold.
+    private func shopWithAWithdrawnDowngrade() throws -> Engine {
+        let right = Shop(window: "spend(10d)")
+        let engine = Engine(rules: try right.rules(), hashKey: 0)
+        for (name, amount) in [("c0", 2_000), ("c1", 200)] as [(_, Int64)] {
+            Merging.event(.purchase, name, "o", amount).apply(to: engine)
+        }
+        try engine.run(to: time(ofDay: 11))
+        try engine.run(under: Shop(gold: 100).rules(edit: 1, without: right))
+        return engine
+    }
+
     @Test func anUndoAddsNobodyToAOneOffCampaign() throws {
         var sale = PlaybookSource(name: "sale", trigger: .once(time(ofDay: 61) + hour))
         sale.condition = "tier == 'member'"

@@ -172,17 +172,19 @@ private struct Reconciliation {
                 emit(.downgradeWithdrawn, notice, from: from, to: to, time: notice.time)
             }
         }
-        if let move, from != to {
-            emit(.rungChanged, move, from: from, to: to, rung: rung)
-            engine.appendDistance(code, rung: rung, features, engine.rules.constants)
+        // A suspended customer may be on no rung.
+        if let move, from != to, !to.isEmpty {
+            Array(from.utf8).withUnsafeBytes { from in
+                withCause(of: move) { engine.emitMove($0, on: ladder, from: from, to: rung, features) }
+            }
         }
         guard let entry, !entry.pointee.flags.contains(.muted) else { return }
         var target = code.decide(features, engine.rules.constants)
         code.applyMargin(to: &target, current: rung, features, engine.rules.constants)
-        let prevention = code.rule(preventingMoveFrom: rung, to: target.rung)
         let time = beginEpisode(entry, after: last)
-        emit(.downgradePending, last, from: to, to: source.rungs[target.rung].name, rung: prevention.rung, time: time)
-        for rule in [prevention.rule, nil] { engine.appendConditions(of: rule, features, engine.rules.constants) }
+        withCause(of: last) {
+            engine.emitPendingDowngrade($0, on: ladder, from: rung, to: target.rung, at: time, features)
+        }
     }
 
     private func reconcile(warning last: Announcement) {
@@ -219,13 +221,15 @@ private struct Reconciliation {
         return entry.pointee.time
     }
 
-    private func emit(
-        _ kind: EffectKind, _ last: Announcement, from: String = "", to: String = "", rung: Int = 0, time: Int64 = 0
-    ) {
+    private func emit(_ kind: EffectKind, _ last: Announcement, from: String = "", to: String = "", time: Int64 = 0) {
+        withCause(of: last) { engine.emit($0, kind, texts: (last.name, from, to), rung: 0, raisedAt: time) }
+    }
+
+    private func withCause(of last: Announcement, _ body: (Engine.Decision) -> Void) {
         last.event.withUnsafeBytes { event in
             var decision = base
             if !isLeaving { (decision.cause, decision.event) = (last.cause, event) }
-            engine.emit(decision, kind, texts: (last.name, from, to), rung: rung, raisedAt: time)
+            body(decision)
         }
     }
 }

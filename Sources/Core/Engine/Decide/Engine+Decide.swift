@@ -54,12 +54,8 @@ extension Engine {
                 if table.hasPlaybooks {
                     noteMove(on: ladder, from: before, to: rung, hasBought: features.ordersTotal > 0, decision)
                 }
-                if decision.mute == .none,
-                    emit(
-                        decision, .rungChanged, name: names.ladders[ladder], from: rungName(ladder, before),
-                        to: names.rung(rung, of: ladder), rung: rung, raisedAt: 0)
-                {
-                    appendDistance(code, rung: rung, features, constants)
+                if decision.mute == .none {
+                    emitMove(decision, on: ladder, from: rungName(ladder, before), to: rung, features)
                 }
             }
         }

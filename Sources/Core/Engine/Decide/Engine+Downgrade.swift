@@ -53,11 +53,6 @@ extension Engine {
         let pending = entry?.pointee
         let isDowngrade = code.isDowngrade(from: current, to: placement.rung)
         let endsAt = pending?.time ?? startOfGrace(features, decision) + code.grace
-        func emitDowngrade(_ kind: EffectKind, rung: Int) -> Bool {
-            emit(
-                decision, kind, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),
-                to: names.rung(placement.rung, of: ladder), rung: rung, raisedAt: endsAt)
-        }
 
         if isDowngrade && features.time < endsAt {
             if pending == nil {
@@ -65,10 +60,8 @@ extension Engine {
                 if decision.mute == .backfill { flags.insert(.muted) }
                 if isApplyingFirstFit { flags.insert(.causedByFirstFit) }
                 append(Entry(.downgrade, key: code.key, time: endsAt, value: 0, flags: flags), row)
-                let prevention = code.rule(preventingMoveFrom: current, to: placement.rung)
-                if decision.mute == .none && emitDowngrade(.downgradePending, rung: prevention.rung) {
-                    appendConditions(of: prevention.rule, features, constants)
-                    appendConditions(of: nil, features, constants)
+                if decision.mute == .none {
+                    emitPendingDowngrade(decision, on: ladder, from: current, to: placement.rung, at: endsAt, features)
                 }
             }
             (placement.rung, placement.until) = (current, min(placement.until, endsAt))
@@ -79,7 +72,9 @@ extension Engine {
         remove(entry - store.first(of: row), row)
         guard isDowngrade else {
             if decision.mute == .none && !pending.flags.contains(.muted) {
-                _ = emitDowngrade(.downgradeWithdrawn, rung: placement.rung)
+                emit(
+                    decision, .downgradeWithdrawn, name: names.ladders[ladder], from: rungName(ladder, UInt8(current)),
+                    to: names.rung(placement.rung, of: ladder), rung: placement.rung, raisedAt: endsAt)
             }
             return decision
         }
