@@ -12,7 +12,7 @@ private final class FileShop {
     private(set) var engine: Engine
     private let rules: Ruleset
 
-    init(wait: Int64 = 0, grace: Int64 = 0, tags: [TagSource] = []) throws {
+    init(wait: Int64 = 0, grace: Int64 = 0, tags: [TagSource] = [], edition: Edition = .current) throws {
         var winBack = PlaybookSource(name: "win_back", trigger: .warning("overdue"))
         winBack.wait = wait * day
         rules = try Ruleset(
@@ -20,7 +20,7 @@ private final class FileShop {
             warnings: [.init(name: "overdue", severity: .low, rule: "recency >= 8", cooldown: 0)], zone: .utc,
             currencyExponent: 2, halfLives: [7 * day, 28 * day],
             tags: [TagSource(name: "regular", rule: "orders_total >= 3")] + tags,
-            playbooks: [winBack, PlaybookSource(name: "thanks", trigger: .tag("regular"))])
+            playbooks: [winBack, PlaybookSource(name: "thanks", trigger: .tag("regular"))], edition: edition)
         engine = Engine(rules: rules, hashKey: 1)
     }
 
@@ -192,6 +192,27 @@ private final class FileShop {
         #expect(try shop.events(until: 30).suffix(2) == winBackOfBen[...])
         #expect(try shop.upload([("ben", -1)], on: 30) == [])
         #expect(CustomerReader(shop.engine).features(0).recency == 30)
+    }
+
+    /// Ben is overdue after 8 days and slow after 20. No slice has fired these timers, as after an outage.
+    @Test(arguments: [
+        (Edition.current, ["ben raised overdue low", "ben pace fast -> slow"]), (.third, ["ben raised overdue low"]),
+    ])
+    func overdueTimersFireBeforeTheTimeStops(edition: Edition, events: [String]) throws {
+        let shop = try FileShop(edition: edition)
+        for (customer, id, days) in [("ben", "a", 0), ("ben", "b", 0), ("ann", "c", 25)] as [(_, _, Int64)] {
+            Event(kind: .purchase, customer: customer, id: id, occurredAt: noon(days), amount: 1).apply(to: shop.engine)
+        }
+        _ = try shop.engine.takeChanges()
+        shop.engine.stopTime(at: noon(25))
+        #expect(try shop.events(until: 60).filter { !$0.contains("win_back") } == events)
+    }
+
+    @Test func theTimeStopsAtTheSameMomentAfterAnOutage() throws {
+        let shop = try FileShop()
+        Event(kind: .purchase, customer: "ben", id: "live", occurredAt: noon(0), amount: 1).apply(to: shop.engine)
+        shop.engine.stopTime(at: noon(-1), now: noon(30))
+        #expect(try shop.events(until: 31).suffix(2) == winBackOfBen[...])
     }
 
     @Test func aRestoreWithOtherPartitionsKeepsTheTime() throws {

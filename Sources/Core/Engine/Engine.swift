@@ -283,6 +283,15 @@ package final class Engine {
         if budget > 0 { fireCursor = 0 }
     }
 
+    /// Applies the current rules version to a customer, and fires their timers that are due by `now`.
+    func settle(_ ordinal: Int, at now: Int64) {
+        let row = table.row(ordinal)
+        preserveForSnapshot(ordinal)
+        catchUpVersion(ordinal, row)
+        while row.pointee.due <= now { fireDeadline(ordinal, row) }
+        wheel.update(ordinal, table.rows)
+    }
+
     func fireDeadline(_ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) {
         catchUpVersion(ordinal, row)
         let due = row.pointee.due

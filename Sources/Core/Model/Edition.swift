@@ -9,8 +9,10 @@ package enum Edition: UInt8, Comparable, Sendable {
     case second
     /// Release 0.5.0.
     case third
+    /// Release 0.6.0.
+    case fourth
 
-    package static let current = Edition.third
+    package static let current = Edition.fourth
 
     package static func < (left: Edition, right: Edition) -> Bool { left.rawValue < right.rawValue }
 }

@@ -106,8 +106,10 @@ extension Engine {
     }
 
     /// Makes the rules stand still at `latest`. They never return to a time before one that they have seen.
-    package func stopTime(at latest: Int64) {
+    package func stopTime(at latest: Int64, now: Int64? = nil) {
         if imports.standsStill { return moveTime(to: latest, isAnnounced: false, at: nil) }
+        // A timer that fires after this sets no next one, so a customer would stay where an overdue timer leaves them.
+        if rules.edition >= .fourth { settleEveryone(at: now) }
         let seen = latestOrder() == nil ? nil : clock
         imports.standstill = .init(time: max(latest, seen ?? latest), knownUntil: latest)
     }
@@ -128,17 +130,18 @@ extension Engine {
 
     /// Fires the timers that are due, and then sets every customer's timer to the present.
     private func reconsiderEveryone(isAnnounced: Bool, at time: Int64?) {
-        guard let now = clock.map({ max($0, time ?? $0) }) else { return }
-        clock = now
-        for ordinal in 0..<table.count {
-            let row = table.row(ordinal)
-            preserveForSnapshot(ordinal)
-            catchUpVersion(ordinal, row)
-            while row.pointee.due <= now { fireDeadline(ordinal, row) }
-            wheel.update(ordinal, table.rows)
-            reconsider(ordinal)
-        }
+        guard let now = settleEveryone(at: time) else { return }
+        for ordinal in 0..<table.count { reconsider(ordinal) }
         imports.silentAt = isAnnounced ? nil : now
+    }
+
+    /// Advances the clock, and fires all timers that are due. Returns the clock.
+    @discardableResult
+    private func settleEveryone(at time: Int64?) -> Int64? {
+        guard let now = clock.map({ max($0, time ?? $0) }) else { return nil }
+        clock = now
+        for ordinal in 0..<table.count { settle(ordinal, at: now) }
+        return now
     }
 
     // MARK: Announced imports

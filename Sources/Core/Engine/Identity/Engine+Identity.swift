@@ -173,11 +173,7 @@ extension Engine {
     func catchUp(_ id: UnsafeRawBufferPointer, to time: Int64?) -> Int? {
         if let time { clock = max(clock ?? .min, time) }
         guard let now = clock, let ordinal = table.find(id, hash: table.hash(id)) else { return nil }
-        let row = table.row(ordinal)
-        preserveForSnapshot(ordinal)
-        catchUpVersion(ordinal, row)
-        while row.pointee.due <= now { fireDeadline(ordinal, row) }
-        wheel.update(ordinal, table.rows)
+        settle(ordinal, at: now)
         return ordinal
     }
 

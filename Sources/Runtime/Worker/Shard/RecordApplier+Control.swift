@@ -84,7 +84,7 @@ extension RecordApplier {
         switch record.kind {
         case .importBegins: engine.beginImport(isAnnounced: record.isAnnounced)
         case .importEnds: engine.endImport(until: time, at: now)
-        case .timeStops: engine.stopTime(at: time)
+        case .timeStops: engine.stopTime(at: time, now: now)
         case .timeResumes: engine.resumeTime(at: now)
         default: engine.noteOrders(areMissing: record.kind == .ordersMissing, at: time)
         }
