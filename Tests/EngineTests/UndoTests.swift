@@ -197,6 +197,16 @@ extension Engine {
         return engine
     }
 
+    @Test func anUndoDoesNotRestoreADowngradeThatAnOrderHasAverted() throws {
+        let engine = try shopWithAWithdrawnDowngrade()
+        engine.suspend("c0")
+        Merging.event(.purchase, "c0", "again", 2_000, on: 11).apply(to: engine)
+        var events = try engine.run(under: Shop(window: "spend(10d)").rules())
+        engine.join("c0", [])
+        events += try engine.run()
+        #expect(events.filter { $0.customer == "c0" }.isEmpty)
+    }
+
     @Test func anUndoAddsNobodyToAOneOffCampaign() throws {
         var sale = PlaybookSource(name: "sale", trigger: .once(time(ofDay: 61) + hour))
         sale.condition = "tier == 'member'"
@@ -257,6 +267,24 @@ extension Engine {
                 }
             }
         }
+        /// Two ids join each of these survivors. `undo` comes after the first has arrived, while the second is on its way.
+        func merge(into survivors: Range<Int>, during undo: () throws -> Void) throws {
+            var moving: [(survivor: String, states: [[UInt8]])] = []
+            for number in survivors {
+                let (first, second, survivor) = ("c\(number - 40)", "c\(number - 20)", "c\(number)")
+                let states = [engine, twin].map { each in
+                    each.suspend(survivor)
+                    #expect(each.join(survivor, each.leave(first, into: survivor), isLast: false))
+                    return each.leave(second, into: survivor)
+                }
+                moving.append((survivor, states))
+            }
+            try undo()
+            engine = try engine.restored(rules: engine.rules)
+            for (survivor, states) in moving {
+                for (each, state) in zip([engine, twin], states) { #expect(each.join(survivor, state)) }
+            }
+        }
         /// Two ids join one survivor, or the first joins the second, which then joins the survivor.
         func merge(triples: Int) throws {
             for _ in 0..<triples {
@@ -290,7 +318,7 @@ extension Engine {
         let copy = try engine.restored(rules: engine.rules)
         #expect(copy.stateDigest() == engine.stateDigest())
         try trade(for: 11 * hour, orders: 15)
-        try change(to: right.rules())
+        try merge(into: 45..<60) { try change(to: right.rules()) }
         for each in [engine, twin] { try each.run(to: now + hour) }
 
         for ordinal in 0..<twin.customerCount {

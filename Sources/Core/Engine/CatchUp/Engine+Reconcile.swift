@@ -181,6 +181,10 @@ private struct Reconciliation {
         guard let entry, !entry.pointee.flags.contains(.muted) else { return }
         var target = code.decide(features, engine.rules.constants)
         code.applyMargin(to: &target, current: rung, features, engine.rules.constants)
+        // An order during a suspension, or a fit that comes with the undo, may have averted the restored downgrade.
+        guard code.isDowngrade(from: rung, to: target.rung) || engine.rules.edition < .fourth else {
+            return engine.remove(entry - engine.store.first(of: row), row)
+        }
         let time = beginEpisode(entry, after: last)
         withCause(of: last) {
             engine.emitPendingDowngrade($0, on: ladder, from: rung, to: target.rung, at: time, features)

@@ -53,6 +53,9 @@ extension Engine {
     /// False if the shard has not seen the latest edit arrive, as after an upgrade or a change of partitions.
     package var hasSeenEdit: Bool { undo.editedAt != .max }
 
+    /// True if the latest edit that this shard has seen was undone within its day.
+    var hasUndoneEdit: Bool { hasSeenEdit && undo.until < undo.editedAt + Engine.undoLimit + Engine.undoSlack }
+
     /// Call this while `rules` is still the old version.
     func prepareUndo(of new: Ruleset) {
         undo.shadow = nil
@@ -136,8 +139,12 @@ extension Engine {
     /// Prepares the shadow verdicts of a customer who still has the old rules' verdicts. If the new rules undo the
     /// latest edit, returns the verdicts to restore.
     func carryShadowVerdicts(_ ordinal: Int, _ sweep: Sweep) -> Verdicts? {
+        let isSameEdit = rules.lastEdit?.revision == sweep.oldRules.lastEdit?.revision
+        if !isSameEdit && !suspensions.isEmpty && rules.edition >= .fourth {
+            suspensions[table.withID(ordinal) { Array($0) }]?.endShadow(isRestored: sweep.isUndo)
+        }
         guard sweep.clock < undo.until || !undo.verdicts.isEmpty else { return nil }
-        let (stored, isSameEdit) = (undo[ordinal], rules.lastEdit?.revision == sweep.oldRules.lastEdit?.revision)
+        let stored = undo[ordinal]
         let next = (isSameEdit ? stored : nil) ?? verdicts(of: ordinal, under: sweep.oldRules)
         undo.verdicts[ordinal] = sweep.clock < undo.until ? next.encoded : nil
         return sweep.isUndo ? stored : nil

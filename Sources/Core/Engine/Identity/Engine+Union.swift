@@ -38,6 +38,12 @@ extension Engine {
         _ moved: MovedCustomer.Body, with ordinal: Int, isNew: Bool, _ suspension: inout Suspension
     ) {
         let row = table.row(ordinal)
+        var moved = moved
+        // The undo has overtaken this state on its way, or has not reached its shard yet.
+        if hasUndoneEdit, rules.edition >= .fourth, let restored = moved.shadow.take() {
+            moved.entries = moved.entries.filter { $0.kind != .warning } + restored.entries
+            moved.waits = moved.waits.filter { !rules.isVerdict($0) } + restored.waits
+        }
         var own: Verdicts?
         if moved.shadow != nil || undo.verdicts[ordinal] != nil || suspension.openInShadow != nil {
             let savedBlock = store.open(row)

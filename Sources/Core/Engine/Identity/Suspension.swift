@@ -32,6 +32,11 @@ struct Suspension: Equatable {
         self.cause = Suspension.precedence.first { $0 == cause || $0 == self.cause } ?? cause
         if self.cause != .event { self.event = [] } else if let event { self.event = Array(event) }
     }
+
+    /// Call this when the latest edit is undone or followed by another.
+    mutating func endShadow(isRestored: Bool) {
+        if let shadow = openInShadow.take(), isRestored { openWarnings = shadow }
+    }
 }
 
 extension [[UInt8]: Suspension] {
