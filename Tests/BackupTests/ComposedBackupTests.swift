@@ -103,25 +103,38 @@ private final class TwoShards {
             BackupShard(record: record.seal(after: .zero), version: version.encoded, previousVersion: nil))
     }
 
-    /// With `isMerging`, the intake has begun the merge, and no shard has read its control records.
-    func backUp(isMerging: Bool = false) throws {
+    /// What the intake has done by the time of a backup, and no shard has read yet.
+    enum InFlight { case orderOfOld, merge, erasureOfGone }
+
+    func backUp(_ inFlight: InFlight...) throws {
         var file: [UInt8] = []
         let writer = try BackupWriter(time: Self.now, group: "g") { file += $0 }
         writer.manifest.topics["events"] = Self.topics.events
         for shard in 0..<2 { try writer.write(seal(shard), engines[shard]) }
-        if isMerging {
+        func send(_ value: [UInt8], for id: String) throws {
+            var record = CopiedRecord(key: Array(id.utf8), value: value)
+            (record.offset, record.timestamp) = (Int64(counter), Self.now)
+            try writer.beginRecords(.events, partition: Self.shard(of: id))
+            try writer.append(record)
+        }
+        if inFlight.contains(.orderOfOld) {
+            let order = #"{"type":"purchase","customer_id":"\#(Self.old)","order_id":"o","amount":"1","#
+            try send(
+                Array((order + #""event_id":"e","occurred_at":"\#(CivilTime.text(Self.now))"}"#).utf8), for: Self.old)
+        }
+        if inFlight.contains(.erasureOfGone) {
+            try writer.write(erasedRecords([Self.gone]), of: .erased)
+            try send(ControlRecord(.erase).encoded, for: Self.gone)
+        }
+        if inFlight.contains(.merge) {
             let (old, kept) = (Array(Self.old.utf8), Array(Self.kept.utf8))
             let alias = IntakeStateRecord.alias(
                 key: Digest(of: old), .init(id: old, into: kept, isExplicit: true, openMerge: 7))
             try writer.write([(alias.key, alias.value ?? [])], of: .intake)
             var leave = ControlRecord(.leave)
             (leave.merge, leave.survivor) = (7, kept)
-            for (shard, (id, control)) in zip(Int32(0)..., [(old, leave), (kept, ControlRecord(.suspend))]) {
-                var record = CopiedRecord(key: id, value: control.encoded)
-                record.offset = Int64(counter)
-                try writer.beginRecords(.events, partition: shard)
-                try writer.append(record)
-            }
+            try send(leave.encoded, for: Self.old)
+            try send(ControlRecord(.suspend).encoded, for: Self.kept)
         }
         try writer.finish()
         base = file
@@ -156,11 +169,16 @@ private final class TwoShards {
         }
     }
 
-    private func topicCopy(erasing ids: [String]) throws -> TopicCopy {
-        var (list, file) = (ErasedList(), [UInt8]())
-        let writer = try BackupWriter(time: Self.now + 2, group: "g") { file += $0 }
+    private func erasedRecords(_ ids: [String]) -> [ErasedList.Record] {
+        var list = ErasedList()
         let erasure = ErasedList.Erasure(cutoff: Self.now + 1, erasedAt: Self.now + 1, returnedAt: returnedAt)
-        try writer.write(ids.flatMap { list.set(erasure, for: Array($0.utf8)) }, of: .erased)
+        return ids.flatMap { list.set(erasure, for: Array($0.utf8)) }
+    }
+
+    private func topicCopy(erasing ids: [String]) throws -> TopicCopy {
+        var file: [UInt8] = []
+        let writer = try BackupWriter(time: Self.now + 2, group: "g") { file += $0 }
+        try writer.write(erasedRecords(ids), of: .erased)
         try writer.finish()
         return try TopicCopy(reader(file))
     }
@@ -244,10 +262,28 @@ private final class TwoShards {
     }
 
     @Test(arguments: [Moment.before, .after]) func aMergeThatWasOpenInTheBackupIsClosed(source: Moment) throws {
-        try shop.backUp(isMerging: true)
+        try shop.backUp(.merge)
         try merge(snapshottingSource: source, survivor: .after)
         let (orders, manifest, _) = try shop.compose()
         #expect(orders == [kept: 2] && manifest.aliases == 1 && manifest.openMerges == 0)
+    }
+
+    @Test(arguments: [Moment.during, .after]) func anOrderThatWasInFlightDuringTheBackupCountsOnce(survivor: Moment)
+        throws
+    {
+        try shop.backUp(.orderOfOld, .merge)
+        shop.order(old)
+        try merge(snapshottingSource: .after, survivor: survivor)
+        #expect(try shop.compose().orders == [kept: 3])
+    }
+
+    @Test func aCustomerWhoseErasureWasInFlightDuringTheBackupDoesNotReturn() throws {
+        shop.order(gone)
+        try shop.backUp(.erasureOfGone)
+        shop.erase(gone)
+        try shop.snapshot(0)
+        shop.erased = [gone]
+        #expect(try shop.compose().orders == [old: 1, kept: 1])
     }
 
     /// Without a copy of the erased list, only a snapshot from after the erasure can tell.

@@ -75,7 +75,9 @@ extension ComposedBackup {
         people.removeErased(from: engine, isOfBase: false)
         let older = continuesBase(index) && !options.sources.isEmpty ? try loadSaved()?.engine : nil
         if marksAccounts { people.addAccounts(of: engine, since: older) }
-        if let older, knowsErased, shard.version.mergesCustomers { try people.addUnjoined(of: older, to: engine) }
+        if let older, knowsErased, shard.version.mergesCustomers {
+            try people.addUnjoined(of: older, to: engine, shard: index)
+        }
         return (shard, engine)
     }
 
@@ -114,7 +116,9 @@ extension ComposedBackup {
         case .relay: return !people.isErasedSinceBase(record.key ?? [])
         case .events:
             let applied = chosen[partition]?.record.offsets[base.topics["events"] ?? ""] ?? 0
-            return continuesBase(partition) && record.offset >= applied && !people.isErasedSinceBase(record.key ?? [])
+            let id = record.key ?? []
+            let isNeeded = record.offset >= applied || people.unjoinedInFlight.contains(id)
+            return continuesBase(partition) && isNeeded && !people.isErasedSinceBase(id)
         case .intake:
             if case .alias? = record.intakeState { return false }
             // The restore itself makes the owners of an erased person's orders anonymous.

@@ -81,9 +81,9 @@ package final class ComposedBackup {
         guard let reader = try openBase?() else { return [] }
         var saved: [VersionsRecord] = []
         while let section = try reader.next() {
-            guard case .records(let topic, _) = section else { continue }
+            guard case .records(let topic, let partition) = section else { continue }
             try reader.records { copied in
-                guard topic == .versions else { return people.add(copied, of: topic) }
+                guard topic == .versions else { return people.add(copied, of: topic, partition: Int(partition)) }
                 guard let record = VersionsRecord(key: copied.key, value: copied.value, group: options.group) else {
                     return
                 }

@@ -21,13 +21,18 @@ struct SurvivingPeople {
     private var joined: Set<[UInt8]> = []
     /// The ids whose state the base has in the relay topic.
     private var relayed: Set<[UInt8]> = []
+    /// The ids of the base's events in flight, by shard.
+    private var inFlight: [Int: Set<[UInt8]>] = [:]
+    /// Those of them whom no snapshot has. They come from the base, and so need these events once more.
+    private(set) var unjoinedInFlight: Set<[UInt8]> = []
     /// The ids that were removed because they are erased. The list itself has only digests.
     private var removed: Set<[UInt8]> = []
 
     var newErasures: [ErasedList.Record] { erased.records(missingFrom: erasedInBase) }
 
     /// Adds a record of the base.
-    mutating func add(_ record: CopiedRecord, of topic: BackupTopic) {
+    mutating func add(_ record: CopiedRecord, of topic: BackupTopic, partition: Int) {
+        if topic == .events, let id = record.key, !id.isEmpty { inFlight[partition, default: []].insert(id) }
         if topic == .erased { record.withBytes { erasedInBase.load(key: $0, value: $1) } }
         if topic == .relay, let id = record.key { relayed.insert(id) }
         switch topic == .intake ? record.intakeState : nil {
@@ -123,7 +128,10 @@ struct SurvivingPeople {
     /// Adds to a snapshot's `engine` the customers whom a merge has left in no snapshot. For example, `guest` has left
     /// shard 0 for `ann` in shard 1, whose snapshot is older than that merge. `saved`, the base's shard 0, still has
     /// `guest`, who comes back as a separate customer. The erased must have been removed from `saved`.
-    func addUnjoined(of saved: Engine, to engine: Engine) throws {
+    mutating func addUnjoined(of saved: Engine, to engine: Engine, shard: Int) throws {
+        for id in inFlight[shard] ?? [] where !joined.contains(id) {
+            if !id.withUnsafeBytes({ engine.hasCustomer($0) || engine.hasVisitor($0) }) { unjoinedInFlight.insert(id) }
+        }
         // A conversion cannot begin while another change of rules is under way.
         while saved.isSweeping { saved.finishSlice(advancingTo: nil) }
         // Remove everybody else from `saved`. They are not erased, but this call removes any customers.
