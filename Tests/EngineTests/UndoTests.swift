@@ -165,6 +165,17 @@ extension Engine {
         #expect(try engine.restored(rules: engine.rules).stateDigest() == engine.stateDigest())
     }
 
+    /// The order would make `c1` gold and end their silence, but only the end of the suspension may find that.
+    @Test func anUndoRestoresASuspendedCustomerWithoutEvaluatingThem() throws {
+        let engine = try editedShop()
+        engine.suspend("c1")
+        Merging.event(.purchase, "c1", "large", 2_000, on: 61).apply(to: engine)
+        let events = try engine.run(under: right.rules()).filter { $0.customer == "c1" }
+        #expect(events.map(\.summary) == ["tier gold -> member", "raised silent low", "entered quiet"])
+        engine.join("c1", [])
+        #expect(try engine.customer("c1", meets: "tier == 'gold' && !warned('silent')"))
+    }
+
     @Test func anUndoRestoresACustomerWhoIsBeingMerged() throws {
         let engine = try editedShop()
         engine.suspend("c1")

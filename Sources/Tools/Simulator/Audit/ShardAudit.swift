@@ -123,11 +123,11 @@ struct ShardAudit {
 
     private mutating func install(_ slice: Slice, next: Slice?, _ record: JournalRecord) throws(Violation) {
         let (new, rules) = try ShardAudit.resolveVersion(slice.version, versions)
-        if rules.undoesLastEdit(of: engine.rules),
-            engine.rules.lastEdit.flatMap({ engine.undoPeriod(of: $0.revision) }) != nil
-        {
-            world.statistics.undos += 1
-        }
+        let isUndo =
+            rules.undoesLastEdit(of: engine.rules)
+            && engine.rules.lastEdit.flatMap { engine.undoPeriod(of: $0.revision) } != nil
+        if isUndo { world.statistics.undos += 1 }
+        suspensions.noteVersion(isUndo: isUndo)
         engine.install(rules, limits: new.limits)
         applier = RecordApplier(engine: engine, version: new, controlTopic: World.outputs.events)
         encoder = EventEncoder(source: World.source, rules: rules, version: slice.version)

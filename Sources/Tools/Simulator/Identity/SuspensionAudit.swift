@@ -17,6 +17,8 @@ struct SuspensionAudit {
     /// True unless the shard was rebuilt from partway through the events topic.
     let hasAllRecords: Bool
     private var suspended: Set<String> = []
+    /// The suspended customers whom the undo of an edit has yet to restore.
+    private var awaitingUndo: Set<String> = []
     /// The first violation.
     private(set) var violation: String?
 
@@ -24,6 +26,8 @@ struct SuspensionAudit {
         (self.world, self.model, shard) = (world, model, genesis.shard)
         hasAllRecords = genesis.genesis.startOffsets[World.outputs.events] == 0 && !genesis.genesis.beginsWithState
     }
+
+    mutating func noteVersion(isUndo: Bool) { awaitingUndo = isUndo ? suspended : [] }
 
     /// Checks one record and its effects, which begin at byte offset `start` in the engine's effect buffer.
     mutating func check(_ entry: LogEntry, _ disposition: Disposition, _ engine: Engine, from start: Int) {
@@ -45,12 +49,17 @@ struct SuspensionAudit {
         if model == nil { return }
         var reader = ByteReader(UnsafeRawBufferPointer(rebasing: engine.effects.bytes[start...]))
         var changedLadders: Set<[UInt8]> = []
+        var restored: Set<String> = []
+        defer { awaitingUndo.subtract(restored) }
         while reader.remaining > 0, let effect = try? reader.readEffect() {
             let customer = String(decoding: effect.customer, as: UTF8.self)
             // A new rules version ends the warnings and tags that it no longer defines. That is allowed during a
             // suspension, because no rule is evaluated.
             let isRemoval = effect.cause == .version && (effect.kind == .warningResolved || effect.kind == .tagLeft)
-            if suspended.contains(customer) && !isRemoval {
+            // Nor does an undo evaluate them. It gives the customer the verdicts from before their suspension, once.
+            let isRestored = effect.cause == .version && awaitingUndo.contains(customer)
+            if isRestored { restored.insert(customer) }
+            if suspended.contains(customer) && !isRemoval && !isRestored {
                 fail("\(customer) was evaluated while suspended: \(effect.kind), with the cause \(effect.cause)")
             }
             guard effect.kind == .rungChanged, effect.cause == .merge else { continue }
