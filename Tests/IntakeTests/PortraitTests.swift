@@ -58,6 +58,17 @@ import Worker
         #expect(found.contains(#""name":"Ann Lee""#) && found.contains(#""joined":"2024-05-06""#), "\(found)")
     }
 
+    /// The address is read last, and at some length it makes a new mapper's buffer grow.
+    @Test func anOrderWithARefusalKeepsItsCustomer() throws {
+        for length in stride(from: 0, to: 300, by: 30) {
+            let (mapper, address) = (
+                try mapper("format: native"), String(repeating: "a", count: length) + "@shop.example"
+            )
+            _ = mapper.texts(native("purchase", #""attributes":{"marketing":false,"email":"\#(address)"}"#))
+            #expect(mapper.events.map { String(decoding: $0.customer, as: UTF8.self) } == ["c"], "\(length)")
+        }
+    }
+
     private func native(_ type: String, _ more: String) -> String {
         #"{"type":"\#(type)","event_id":"e","customer_id":"c","order_id":"o","amount":"1",\#(PortraitTests.time),\#(more)}"#
     }

@@ -158,14 +158,21 @@ package final class RecordMapper {
             return .rejected(error)
         }
         if let portraits { addPortraits(portraits) }
-        let output = portraits == nil ? json.bytes : jsonWithPortraits.bytes
+        fillEvents(from: portraits == nil ? json : jsonWithPortraits)
+        return .events
+    }
+
+    /// The customer ids move to `output` too, because any further reading of the record may reallocate `fields.buffer`.
+    private func fillEvents(from output: ByteBuffer) {
+        var start = output.count
+        for pending in pendingEvents { output.append(contentsOf: fields.bytes(pending.customer)) }
         for pending in pendingEvents {
             var event = pending.event
-            event.customer = fields.bytes(pending.customer)
-            event.json = UnsafeRawBufferPointer(rebasing: output[pending.json])
+            event.customer = UnsafeRawBufferPointer(rebasing: output.bytes[start..<start + pending.customer.count])
+            event.json = UnsafeRawBufferPointer(rebasing: output.bytes[pending.json])
             events.append(event)
+            start += pending.customer.count
         }
-        return .events
     }
 
     /// Adds the portrait data once the record is accepted, so that reading that data cannot use up the record's limit
