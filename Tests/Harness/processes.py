@@ -1,6 +1,7 @@
 """Starts, signals and waits for the test's own processes, gives them ports, and talks to them over HTTP."""
 
 import contextlib
+import fcntl
 import http.client
 import pathlib
 import re
@@ -38,6 +39,14 @@ def reserve_port() -> int:
         port: int = holder.getsockname()[1]
         holder.detach()
         return port
+
+
+@contextlib.contextmanager
+def default_ports() -> Iterator[None]:
+    """Lets one test at a time have a new shop choose its own ports, which are free until that shop listens."""
+    with open(__file__) as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
 
 def is_listening(port: int) -> bool:

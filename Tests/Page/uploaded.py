@@ -20,7 +20,7 @@ import sys
 import urllib.parse
 
 from playwright.sync_api import sync_playwright
-from processes import TIMEOUT, Service
+from processes import TIMEOUT, Service, default_ports
 from retail_words import check_words
 from see_risks import expect_text
 from see_uploads import look
@@ -116,8 +116,9 @@ def check(shop: Shop, place: Place, export: str) -> None:
     (shop.folder / "whole.yaml").write_text(REPLAY_CONFIG)
     whole_import = Service("whole", f"sh -c '{WHOLE_IMPORT}' '{RFMD}'", shop.folder, shop.environment)
     shop.data = shop.folder / "rfmd-data"
-    shop.launch("--currency GBP --zone UTC")
-    shop.await_log(WELCOME)
+    with default_ports():
+        shop.launch("--currency GBP --zone UTC")
+        shop.await_log(WELCOME)
     first, *others, last = weekly_files(export)
     link = sign_in_link(shop)
     shop.ports["cockpit"] = urllib.parse.urlparse(link).port

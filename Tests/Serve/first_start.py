@@ -14,7 +14,7 @@ import threading
 import urllib.parse
 from collections.abc import Iterator
 
-from processes import TIED, TIMEOUT, request, wait_for
+from processes import TIED, TIMEOUT, default_ports, request, wait_for
 from served_shop import RFMD, WELCOME, Shop, expect, expect_words
 from silence import START, append, purchase
 
@@ -129,11 +129,10 @@ def import_twice(shop: Shop) -> None:
 
 
 def test_a_new_shop_is_set_up(shop: Shop) -> None:
-    """rfmd chooses the ports of a new shop itself, so two such scenarios must not run at once."""
     (shop.folder / "second").mkdir()
     second = Shop(shop.folder / "second")
     # If one of the default ports is taken, rfmd leaves all five alone. Other tests rely on that here.
-    with socket.socket() as squatter:
+    with default_ports(), socket.socket() as squatter:
         with contextlib.suppress(OSError):
             squatter.bind(("127.0.0.1", 9473))
         answer_the_questions_and_sign_in(shop)
