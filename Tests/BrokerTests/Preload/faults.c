@@ -35,6 +35,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -161,6 +162,8 @@ void *__libc_malloc(size_t size);
 
 void *malloc(size_t size) {
   if (is_due("malloc", "")) {
+    // The crash that follows is intended, and its core file would fail the test.
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0, 0});
     errno = ENOMEM;
     return NULL;
   }
