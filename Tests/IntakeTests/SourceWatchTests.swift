@@ -140,6 +140,18 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements() == (hasSpool ? ["ordersComplete 2026-01-05T10:30"] : []))
     }
 
+    @Test func aHoldIsStoredTogetherWithItsAnnouncement() {
+        let watch = makeWatch()
+        var records: [String: String] = [:]
+        watch.options.hasSpool = true
+        watch.noteWatermark(time("2026-01-05T10:01"), now: time("2026-01-05T10:21"))
+        watch.save(to: &records)
+        #expect(!makeWatch(records: records).areActionsHeld)
+        #expect(watch.takeAnnouncements().count == 1)
+        watch.save(to: &records)
+        #expect(makeWatch(records: records).areActionsHeld)
+    }
+
     #if SLOW_TESTS
     @Test func updatesOfOldOrdersDoNotEndTheSilence() {
         let (watch, now) = (makeWatch(), time("2026-02-02T15:00"))
@@ -213,6 +225,7 @@ extension SourceWatch {
         var (watch, records) = (makeWatch(), [String: String]())
         watch.deliver(officeHours(weeks: 4))
         watch.catchUp(to: time("2026-02-02T15:00"))
+        _ = watch.takeAnnouncements()
         watch.save(to: &records)
 
         watch = makeWatch(records: records)

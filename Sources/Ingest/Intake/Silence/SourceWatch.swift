@@ -227,7 +227,8 @@ package final class SourceWatch {
     /// Returns the records that have changed since the last call.
     package func takeRecords() -> [Record] {
         var records = flows.filter { exchange(&$0.isUnsaved, with: false) }.map(\.record)
-        if exchange(&isUnsaved, with: false) {
+        // This record says what the shards were told last, so it waits for the announcements.
+        if announcements.isEmpty && exchange(&isUnsaved, with: false) {
             records.append((SourceWatch.ownKey, "\(slot)" + (isHolding.map { $0 ? " 1" : " 0" } ?? "")))
         }
         if exchange(&isFilesUntilUnsaved, with: false) {
