@@ -121,6 +121,26 @@ import Testing
         #expect(group.refusal(configured: changed)?.contains("half_lives") == true)
     }
 
+    /// An edit and its undo have come and gone. Only the snapshot still names the edit's version, as its previous one.
+    @Test func aReaderThatHasMissedAVersionLoadsALaterSnapshot() throws {
+        let group = try Group(old: RecoveryTests.version(["t"]))
+        let reader = CommittedShards(
+            group: "rfmd",
+            topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "journal", versions: "v"),
+            storage: group.storage, reader: group.log, makeSource: { group.log }, executors: ThreadExecutorFactory(),
+            clock: TrustedClock(), progress: {})
+        #expect(try reader.load(0).engine.customerCount == 1)
+        var edited = group.old
+        edited.warnings = []
+        for version in [edited, group.old] {
+            try group.install(version, on: group.shards[0])
+            group.purchase(group.shards[0])
+        }
+        try group.snapshot(group.shards[0])
+        group.log.startOffsets[group.journal(0)] = group.log.range(of: group.journal(0)).end - 1
+        #expect(try reader.load(0).engine.customerCount == 3)
+    }
+
     @Test func batchesWithIdenticalResultsAreTakenOver() throws {
         let group = try Group()
         for _ in 0..<3 { group.purchase(group.shards[0]) }

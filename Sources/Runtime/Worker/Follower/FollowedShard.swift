@@ -71,9 +71,6 @@ final class FollowedShard {
             throw FollowError(
                 reason: "its journal is empty: rfmd has not yet run with the consumer group '\(context.group)'")
         }
-        do throws(TransportFailure) { try readVersions(for: history.entries.map(\.record)) } catch {
-            throw FollowError(reason: error.text)
-        }
         var restore = ShardRestore(context, shard: index, history, listing)
         if let mismatch, last.genesis.id == mismatch.genesis,
             !restore.snapshots.contains(where: { $0.batch >= mismatch.batch && history.index(of: $0) != nil })
@@ -117,15 +114,6 @@ final class FollowedShard {
                     "\(reason): the daemon and its followers must run the same version of rfmd; restart the older one")
         case .failure(let failure): followError(failure)
         }
-    }
-
-    /// Reads `rfm.versions` if these records name an unknown rules version. A version is committed no later than the
-    /// journal record that refers to it. The topic can be large, because it also holds the contact ledger.
-    private func readVersions(for records: [JournalRecord]) throws(TransportFailure) {
-        let digests = Set(records.flatMap { $0.slices.map(\.version) + [$0.version] })
-        if digests.allSatisfy({ context.versions.stored[$0] != nil }) { return }
-        try context.versions.readStored(
-            context.topics.versions, group: context.group, context.reader, progress: context.progress)
     }
 
     /// Discards the state and schedules the next restore attempt, with exponential backoff.
@@ -220,9 +208,6 @@ final class FollowedShard {
 
     private func scheduleReplay(_ shard: Shard) throws(FollowError) {
         guard let last = pendingRecords.last else { return }
-        do throws(TransportFailure) {
-            try readVersions(for: pendingRecords)
-        } catch { throw FollowError(reason: error.text) }
         do throws(RecoveryError) { _ = try context.planReplay(shard, pendingRecords[...], upTo: last) } catch {
             throw FollowedShard.followError(error)
         }

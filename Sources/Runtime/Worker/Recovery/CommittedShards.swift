@@ -67,8 +67,6 @@ package struct CommittedShards {
 
     private func replay(_ restore: inout ShardRestore) throws -> State {
         guard let last = restore.journal.last else { throw RecoveryError.lost("its journal is empty") }
-        let used = restore.journal.entries.flatMap { [$0.record.version] + $0.record.slices.map(\.version) }
-        if used.contains(where: { context.versions.stored[$0] == nil }) { try context.readVersions() }
         let shard = try restore.restore(upTo: last.record).0
         if let batch = try context.firstDifferingBatch(of: shard, makeSource) {
             throw RecoveryError.lost("batch \(batch) has a different result when it is replayed")

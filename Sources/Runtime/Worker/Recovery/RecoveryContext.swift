@@ -95,10 +95,13 @@ struct RecoveryContext {
         }
     }
 
-    /// Returns a rules version that a journal refers to, looking first in the cache and then in the records last read
-    /// from `rfm.versions`.
+    /// Returns a rules version that a journal record or a snapshot refers to, and that was therefore committed before it.
+    /// It reads `rfm.versions` again only for an unknown one, because that topic also holds the large contact ledger.
     func version(_ digest: Digest) throws(RecoveryError) -> KnownVersion {
         if let known = versions[digest] { return known }
+        if versions.stored[digest] == nil {
+            do throws(WorkerFailure) { try readVersions() } catch { throw .failure(error) }
+        }
         guard let bytes = versions.stored[digest] else {
             throw .lost(
                 "the topic \(topics.versions) does not contain the rules version \(digest.short), which the shard's journal refers to"
