@@ -3,11 +3,11 @@ anonymous calls (docs/visitors.md)."""
 from collections import defaultdict
 from dataclasses import replace
 
+from contact_ledger import Ledger
 from customer import Customer
 from events import Event
 from identity import address_of, plain
 from identity_oracle import IdentityOracle
-from ledger import Ledger
 from portrait import Portrait, Statement, latest, latest_explicit, weakened
 
 KEPT_ADDRESSES = 16

@@ -8,10 +8,10 @@ from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass, replace
 
+from contact_ledger import Ledger
 from customer import Customer, Facts, cancels
 from events import Event, Rejected, instant
 from identity import People, address_of, plain
-from ledger import Ledger
 from oracle import UNPAID_KEEP, stamp
 from playbook_oracle import SKIPPED, WITHDRAWN, PlaybookOracle
 

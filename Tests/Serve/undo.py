@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import sys
 
 from inboxes import ask, outcomes, send
@@ -17,7 +18,7 @@ from till import Till
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Oracle"))
 
-from playbook_oracle import DUE, PlaybookOracle  # noqa: E402
+from playbook_oracle import DUE, SKIPPED, PlaybookOracle  # noqa: E402
 
 SEED = int(os.environ.get("RFMD_TEST_SEED", 1))
 
@@ -31,6 +32,12 @@ def rules(gold: int, silence: int) -> dict:
         "playbooks": [
             {"name": name, "trigger": trigger, "wait": "2d", "holdout": "20%"}
             for name, trigger in {"win_back": {"warning": "silent"}, "survey": {"tag": "quiet"}}.items()]}
+
+
+def changes(given: dict) -> list[dict]:
+    return [
+        {"kind": kind, "name": definition["name"], "definition": definition}
+        for kind in ("ladder", "warning", "tag") for definition in given[f"{kind}s"]]
 
 
 def edits(shop: Shop) -> dict:
@@ -81,12 +88,13 @@ class Story:
     def wanted(self, *keys: str) -> dict:
         return {row["customer_id"]: [row[key] for key in keys] for row in map(json.loads, self.oracle.state_lines())}
 
-    def run(self, mistake: dict) -> None:
+    def edit(self, mistake: dict) -> None:
         self.trade(15 * DAY + 7 * HOUR, 130)
-        publish(self.shop, changes=[
-            {"kind": kind, "name": definition["name"], "definition": definition}
-            for kind in ("ladder", "warning", "tag") for definition in mistake[f"{kind}s"]])
+        publish(self.shop, changes=changes(mistake))
         await_rules(self.shop)
+
+    def run(self, mistake: dict) -> None:
+        self.edit(mistake)
         self.trade(11 * HOUR, 8)
         self.crash()
         self.trade(11 * HOUR, 8)
@@ -123,6 +131,45 @@ def test_undo_of_thresholds_that_were_too_strict(shop: Shop) -> None:
     mistake = rules(gold=3000, silence=3)
     mistake["ladders"][0]["grace"] = "1h"
     Story(shop, 2 * SEED + 1).run(mistake)
+
+
+def undo_after_a_backup(shop: Shop) -> Story:
+    story = Story(shop, seed=1)
+    story.edit(rules(gold=30, silence=500))
+    shop.rfmd(f"backup {shop.folder}/nightly")
+    story.trade(5 * HOUR, 8)
+    publish(shop, undo=1)
+    await_rules(shop)
+    shop.stop()
+    return story
+
+
+def catch_up(story: Story) -> None:
+    """The restored shard finds the undo while it catches up. Subscribers have already had all of its events."""
+    published = {event["id"] for event in story.till.events()}
+    story.till.start()
+    backup = f"backup {story.shop.folder}/afterwards"
+    story.shop.wait_for("the catch-up", lambda: "has not caught up" not in story.shop.rfmd(backup, status=None))
+    await_rules(story.shop)
+    expect(story.states("tier", "warnings"), story.wanted("tier", "warnings"))
+    # The undo now precedes the orders since the backup, which therefore end some of the waits that it has restored.
+    expect({event["type"] for event in story.till.events() if event["id"] not in published} - {SKIPPED}, set())
+
+
+def test_a_backup_from_between_an_edit_and_its_undo_is_restored(shop: Shop) -> None:
+    story = undo_after_a_backup(shop)
+    shop.rfmd(f"restore {shop.folder}/nightly --exact --yes")
+    catch_up(story)
+
+
+def test_the_state_on_which_an_earlier_release_kept_crashing_opens(shop: Shop) -> None:
+    """The archive has the log and the snapshots that the scenario above leaves with 0.5.0, after two starts."""
+    story = undo_after_a_backup(shop)
+    shutil.rmtree(shop.data)
+    shutil.unpack_archive(pathlib.Path(__file__).with_name("crashed-0.5.0.tar.xz"), shop.data)
+    shop.clock.set(int((shop.data / "log.db").stat().st_mtime) + 60)
+    story.till.batches.clear()
+    catch_up(story)
 
 
 def test_a_correction_reaches_those_whom_a_paused_campaign_missed(shop: Shop) -> None:

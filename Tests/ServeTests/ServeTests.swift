@@ -25,6 +25,7 @@ import Testing
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
     @Test func undoRestoresDespiteKillsAndAPauseFreesTheCap() throws { try run("undo") }
+    @Test func undoOfRandomRulesAgreesWithTheOracle() throws { try run("random_undo") }
 
     @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {
         try withKnownIssue("a recount forgets all waits") {
