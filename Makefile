@@ -89,7 +89,7 @@ profile: packages-test
 
 # The test commands are described in docs/development/testing.md. ONLY names targets, suites, tests or scripts.
 # Package.swift compiles the test targets that RFMD_TESTS lists, or without it the quick tests.
-TARGETS = $(sort $(shell for name in $(ONLY); do \
+targets = $(sort $(shell for name in $(1); do \
     { ls -d Tests/*Tests | grep -x "Tests/$$name"; grep -rlE "(func|struct|class) $$name\b" Tests/*Tests; } | cut -d / -f 2; done))
 
 ifeq ($(ONLY),)
@@ -99,7 +99,7 @@ test: packages-test
 	    python3 -B Tests/run.py $(DEVELOPMENT) --parts code oracle simulator serve
 else
 test: packages-test $(if $(filter Page%,$(ONLY)),browser)
-	@export RFMD_TESTS="$(TARGETS)"; $(call debug-build,--build-tests)
+	@export RFMD_TESTS="$(call targets,$(ONLY))"; $(call debug-build,--build-tests)
 	RFMD_BINARY=$(DEVELOPMENT)/rfmd python3 -B Tests/run.py $(DEVELOPMENT) --only $(ONLY)
 endif
 
@@ -109,14 +109,28 @@ check: lint test
 RELEASE_PARTS := build code oracle simulator serve log kafka served-shop kafka-shop woo-shop
 ALL_PARTS := $(RELEASE_PARTS) browser seeds
 # Returns the chosen ones among the parts $(1). Those are all of them, unless PART or ONLY is set.
-parts = $(if $(filter-out $(1),$(PART)),$(error PART must be among: $(1)),$(or $(PART),$(if $(ONLY),,$(1))))
+parts = $(or $(PART),$(if $(ONLY),,$(1)))
 run-parts = $(if $(ONLY)$(filter-out build,$(call parts,$(1))), \
     python3 -B Tests/run.py $(OPTIMISED) --parts $(call parts,$(1)) --only $(ONLY),true)
 
+# Refuses a slip before a build that may take half an hour. $(call refuse,WORDS,REASON) does nothing without words.
+refuse = $(if $(strip $(1)),$(error $(strip $(1)): $(strip $(2)). See docs/development/testing.md))
+SLOW_GOALS := $(filter test-all test-release long,$(MAKECMDGOALS))
+ifneq ($(SLOW_GOALS)$(filter test,$(MAKECMDGOALS)),)
+$(call refuse,$(foreach name,$(ONLY),$(if $(call targets,$(name))$(shell grep -i 'job."$(name)"' Tests/Runner/jobs.py),,$(name))), \
+    no test has this name)
+endif
+ifeq ($(SLOW_GOALS),)
+$(call refuse,$(if $(filter test,$(MAKECMDGOALS)),$(PART)),PART is for make test-all)
+else
+KNOWN_PARTS := $(if $(filter test-all,$(SLOW_GOALS)),$(ALL_PARTS),$(RELEASE_PARTS))
+$(call refuse,$(filter-out $(KNOWN_PARTS),$(PART)),PART must be among $(KNOWN_PARTS))
+$(call refuse,$(foreach name,KAFKA_HOME RFMD_TEST_DATA,$(if $($(name)),$(shell test -d '$($(name))' || echo $(name)))),there is no such folder)
 # A run that has skipped the broker or the data sets by mistake must not count as passed.
-ifneq ($(and $(filter test-all test-release long,$(MAKECMDGOALS)),$(if $(ONLY),,$(filter-out build,$(or $(PART),all)))),)
-$(foreach name,KAFKA_HOME RFMD_TEST_DATA,$(if $(filter undefined,$(origin $(name))), \
-    $(error Set $(name), or add $(name)= to skip the tests that need it. See docs/development/testing.md)))
+ifneq ($(if $(ONLY),,$(filter-out build,$(or $(PART),all))),)
+$(call refuse,$(foreach name,KAFKA_HOME RFMD_TEST_DATA,$(if $(filter undefined,$(origin $(name))),$(name))), \
+    not set (an empty value skips the tests that need it))
+endif
 endif
 
 build-tests: packages-test
