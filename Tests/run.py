@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs tests side by side, and ends with a table of how long each suite took. The Makefile calls this.
+"""Runs tests side by side, and ends with a table of the slowest suites. The Makefile calls this.
 
 docs/development/testing.md describes the parts and the names."""
 import argparse
@@ -22,6 +22,9 @@ from lane import ABORTED, Lane, Result
 
 # How many jobs of a kind run at once. The long forms put more load on the machine.
 AT_ONCE = {Kind.CALCULATES: 2 if IS_LONG else 3, Kind.SHOP: 2, Kind.WAITS: 3 if IS_LONG else 6, Kind.ALONE: 1}
+
+# How many suites the table shows.
+LONGEST = 20
 
 # Brokers and Kafka's tools live for so short that optimizing them costs more than it saves.
 # Some distributions read only KAFKA_OPTS.
@@ -47,12 +50,12 @@ def skips(results: list[Result]) -> str:
 
 
 def table(results: list[Result]) -> None:
-    """The suites, the longest first, and how many tests passed."""
+    """The longest suites, and how many tests passed."""
     suites: dict[str, list[Result]] = collections.defaultdict(list)
     for result in results:
         suites[result.suite].append(result)
     print("seconds  tests  suite")
-    for name, tests in sorted(suites.items(), key=lambda suite: -sum(test.seconds for test in suite[1])):
+    for name, tests in sorted(suites.items(), key=lambda suite: -sum(test.seconds for test in suite[1]))[:LONGEST]:
         print(f"{sum(test.seconds for test in tests):7.1f}  {len(tests):5}  {name}")
     print(skips(results))
     count = collections.Counter(result.outcome for result in results)
@@ -106,7 +109,7 @@ def main() -> int:
     table(results)
     failed = [lane for lane in lanes if lane.has_failed]
     for lane in failed:
-        print(f"failed: {lane.log}")
+        print(lane.summary())
     return int(bool(failed) or not results)
 
 

@@ -25,6 +25,8 @@ class Result(typing.NamedTuple):
     seconds: float
     outcome: str
     skip_reason: str = ""
+    # A Swift test's function.
+    name: str = ""
 
 
 class Lane:
@@ -65,9 +67,17 @@ class Lane:
         """Returns the log and the backtraces after a failure, and otherwise the scenes that a shop has left out."""
         text = self.log.read_text(errors="replace")
         if self.has_failed:
-            lines = [line for line in text.splitlines(keepends=True) if not line.startswith(("◇", "✔"))]
-            return "".join(lines) + cores.describe(self.folder)
+            # A mark begins each report of a Swift test: ◇ for a start, ✔ for a pass, and ━ for an expected failure.
+            reports = re.split(r"(?m)^(?=[◇✔━✘])", text)
+            # What a test has printed follows its start, so only that line is dropped.
+            kept = (re.sub(r"\A[◇✔].*\n", "", report) for report in reports if not report.startswith("━"))
+            return "".join(kept) + cores.describe(self.folder)
         return "".join(f"{self.job.name}: {scene}\n" for scene in re.findall(r"left out: .*", text))
+
+    def summary(self) -> str:
+        """Says after a failure where the log is, and how to run what has failed again."""
+        names = [result.name for result in self.results if result.outcome == "failure" and result.name]
+        return f"failed: {self.log}\n  to run it again: make test ONLY='{' '.join(names) or self.job.name}'"
 
     def read_report(self) -> list[Result]:
         """Returns nothing if the process died before its end."""
@@ -80,5 +90,5 @@ class Lane:
                 case.get("classname", "").removeprefix(f"{BROKER}.").removeprefix(f"{TRANSPORT}."),
                 float(case.get("time", "0")),
                 next((child.tag for child in case if child.tag in ("failure", "skipped")), "passed"),
-                case.findtext("skipped", ""))
+                case.findtext("skipped", ""), case.get("name", "").partition("(")[0])
             for case in report.iter("testcase")]
