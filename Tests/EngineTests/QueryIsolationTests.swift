@@ -109,6 +109,23 @@ import Testing
     }
     #endif
 
+    /// The only order is from 23:00 UTC, which is already the next day in Berlin. A refund of another
+    /// order, 500 days and 12 hours later, rolls it up.
+    @Test func aQueryInAnotherZoneCountsThatZonesDays() throws {
+        func rules(_ zone: ZoneTable) throws -> Ruleset {
+            try Ruleset(ladders: [], warnings: [], zone: zone, currencyExponent: 2, halfLives: [1_000, 2_000])
+        }
+        let (engine, hour) = (Engine(rules: try rules(.utc), hashKey: 1), QueryIsolationTests.day / 24)
+        let orderedAt = 20_000 * QueryIsolationTests.day + 23 * hour
+        Event(kind: .purchase, customer: "ann", id: "e1", occurredAt: orderedAt, amount: 100).apply(to: engine)
+        let now = orderedAt + 500 * QueryIsolationTests.day + 12 * hour
+        Event(kind: .refund, customer: "ann", id: "e2", occurredAt: now, amount: 1).apply(to: engine)
+        for (zone, recency) in [(.utc, 501), (TestZones.berlin, 500)] as [(ZoneTable, Int64)] {
+            let reader = CustomerReader(engine, Query(against: try rules(zone)), at: now)
+            #expect(reader.features(0).recency == recency)
+        }
+    }
+
     /// A what-if counts the events that other rules would cause. A warning that was raised without an event, as by
     /// backfill, is also resolved without an event, so it must not be counted.
     @Test func whatIfDoesNotCountMutedEvents() throws {

@@ -6,6 +6,16 @@ import Worker
 @testable import LocalLog
 
 @Suite struct RetentionTests {
+    /// A command may have another configuration than the running shop.
+    @Test func creatingATopicAgainKeepsItsRetention() throws {
+        let log = try TestLog()
+        let partition = try log.create("events", ["retention.ms": "\(day)"])
+        try log.append(numbered(0..<3), to: partition, at: 0)
+        try log.create("events", ["retention.ms": "\(minute)"])
+        try log.sweep(at: hour)
+        #expect(try log.range(of: partition) == 0..<3)
+    }
+
     @Test func aBatchExpiresWhenItsRetentionHasPassed() throws {
         let log = try TestLog()
         let partition = try log.create("events", ["retention.ms": "\(day)"])
