@@ -45,9 +45,10 @@ extension TransportTests {
         func aCrashAtAnyNamedPointChangesNothing(on transport: Transport) throws {
             var random = TestRandom("aCrashAtAnyNamedPointChangesNothing")
             let fixture = try DaemonFixture("points", on: transport, partitions: 4)
+            // The backlog spans 41 days, and the preset's timers begin to fire after 30.
             let load = LoadGenerator(
                 EventGenerator(seed: random.seed, customers: 3_000, meanInterval: 240_000), try fixture.producer(),
-                topics: fixture.inputs, count: 400_000, perSecond: 1_000)
+                topics: fixture.inputs, count: 400_000, perSecond: 1_000, backlog: 15_000)
             let first = try fixture.startDaemon().awaitReady()
             let collector = try JournalCollector(fixture)
             try first.kill9()

@@ -48,9 +48,10 @@ extension TransportTests {
             let scale = TestMode.isQuick ? 1 : 10
             let generator = EventGenerator(
                 seed: random.seed, customers: 300 * scale, meanInterval: Int64(1_200_000 / scale))
+            // The backlog spans 41 days, and the preset's timers begin to fire after 30.
             let load = LoadGenerator(
-                generator, try fixture.producer(), topics: fixture.inputs, count: 15_000 * scale,
-                perSecond: 250 * scale)
+                generator, try fixture.producer(), topics: fixture.inputs, count: 18_000 * scale,
+                perSecond: 250 * scale, backlog: 3_000 * scale)
             let (collector, log) = try killRepeatedly(
                 fixture, times: TestMode.choose(quick: 4, short: 6, long: 20), &random
             ) { _ in }

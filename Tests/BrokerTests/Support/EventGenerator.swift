@@ -119,11 +119,15 @@ final class LoadGenerator: @unchecked Sendable {
     /// ends the load, and `finish` throws after such an error or any failed delivery.
     private let replaceProducer: (@Sendable (_ reason: String) throws -> any RecordProducer)?
 
+    /// How many records are sent at once at the beginning, however soon the load is stopped.
+    private let backlog: Int
+
     /// Starts producing `count` records at `perSecond` records per second, spread over `topics`.
     init(
         _ generator: EventGenerator, _ producer: any RecordProducer, topics: [String], count: Int, perSecond: Int,
-        replaceProducer: (@Sendable (_ reason: String) throws -> any RecordProducer)? = nil
+        backlog: Int = 0, replaceProducer: (@Sendable (_ reason: String) throws -> any RecordProducer)? = nil
     ) {
+        self.backlog = backlog
         self.replaceProducer = replaceProducer
         Thread.detachNewThread { self.run(generator, producer, topics, count, perSecond) }
     }
@@ -136,7 +140,7 @@ final class LoadGenerator: @unchecked Sendable {
         let startedAt = Date()
         do {
             for number in 0..<count {
-                if lock.withLock({ shouldStop }) { break }
+                if number >= backlog && lock.withLock({ shouldStop }) { break }
                 if let replaceProducer, !producer.fatalReason.isEmpty {
                     producer = try replaceProducer(producer.fatalReason)
                 }
@@ -145,7 +149,7 @@ final class LoadGenerator: @unchecked Sendable {
                 let topic = topics[Int((record.key?.last ?? 0)) % topics.count]
                 try producer.send(record, to: topic)
                 lock.withLock { sent += 1 }
-                let secondsAhead = Double(number) / Double(perSecond) - Date().timeIntervalSince(startedAt)
+                let secondsAhead = Double(number - backlog) / Double(perSecond) - Date().timeIntervalSince(startedAt)
                 if secondsAhead > 0.02 { usleep(UInt32(secondsAhead * 1_000_000)) }
             }
             // A load that outlives its producers may lose records, such as those queued at a fatal error. That is
