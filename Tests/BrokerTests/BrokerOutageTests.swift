@@ -152,6 +152,19 @@ extension BrokerTests {
             #expect(audit.counts.consumed == 3_000)
         }
 
+        /// The daemon cannot tell this transaction from one of its own whose aborts keep losing their markers.
+        @Test func recoveryKeepsAbortingUntilItsStateCanBeRead() throws {
+            let fixture = try DaemonFixture("blocked")
+            try fixture.startDaemon().awaitReady().stop()
+            let other = try TestProducer(fixture.cluster.bootstrap, transactionalID: "\(fixture.name)-other")
+            try other.begin()
+            try other.send([NewRecord("k", "{}")], to: fixture.outputs.journal, partition: 0)
+            let daemon = try fixture.startDaemon()
+            try daemon.awaitLog("code=hanging_transaction", count: 4)
+            try other.abort()
+            try daemon.awaitReady().stop()
+        }
+
         @Test(.enabled(if: TestMode.isLong, "it is slow: run `make long`"))
         func daemonSurvivesLosingOneOfThreeBrokers() throws {
             let cluster = try TestCluster(brokers: 3)

@@ -12,3 +12,13 @@ func retrying<Result>(
         try pause()
     }
 }
+
+/// Returns the result of `request`, or nil if the brokers cannot provide it now and the caller should try again.
+func ifAvailable<Response>(_ request: () throws(TransportFailure) -> Response) throws(TransportFailure) -> Response? {
+    do throws(TransportFailure) { return try request() } catch {
+        switch error {
+        case .retriable, .missing: return nil
+        case .abort, .fatal, .fenced, .denied: throw error
+        }
+    }
+}
