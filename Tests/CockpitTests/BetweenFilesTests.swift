@@ -41,7 +41,7 @@ private final class FileShop {
     func upload(until end: Int64, early: Int64 = 0, stays: (Int64) -> Bool = { _ in true }) throws -> TestShop {
         let (now, isFirst) = (TestShop.now + end * day, engine.ordersKnownUntil == nil)
         engine.beginImport(isAnnounced: true)
-        if isFirst { engine.stopTime(at: noon(end) - early) }
+        if isFirst { engine.stopTime(at: noon(end) - early, now: nil) }
         for today in lastDay + 1...end {
             for came in stride(from: today, through: max(-200, today - 60), by: -4) where stays(came) {
                 let at = noon(today) - (today == end ? early : 0)

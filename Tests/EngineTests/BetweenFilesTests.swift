@@ -31,7 +31,7 @@ private final class FileShop {
     {
         let latest = noon(orders.map(\.1).max()!)
         engine.beginImport(isAnnounced: isAnnounced)
-        if engine.ordersKnownUntil == nil { engine.stopTime(at: latest) }
+        if engine.ordersKnownUntil == nil { engine.stopTime(at: latest, now: nil) }
         for (customer, days) in orders {
             var event = Event(
                 kind: .order, customer: customer, id: "\(customer)\(days)", occurredAt: noon(days), amount: 1_000,
@@ -165,7 +165,7 @@ private final class FileShop {
     @Test func theFirstImportStaysSilentWhenItIsRepeatedAfterABreak() throws {
         let shop = try FileShop()
         shop.engine.beginImport(isAnnounced: true)
-        shop.engine.stopTime(at: noon(6))
+        shop.engine.stopTime(at: noon(6), now: nil)
         try shop.restart()
         #expect(try shop.upload(firstWeek, on: 7) == [])
         #expect(try shop.upload([("ann", 9), ("dan", 13)], on: 14).filter { !$0.contains("pace") } == winBackOfBen)
@@ -204,7 +204,22 @@ private final class FileShop {
             Event(kind: .purchase, customer: customer, id: id, occurredAt: noon(days), amount: 1).apply(to: shop.engine)
         }
         _ = try shop.engine.takeChanges()
-        shop.engine.stopTime(at: noon(25))
+        shop.engine.stopTime(at: noon(25), now: nil)
+        #expect(try shop.events(until: 60).filter { !$0.contains("win_back") } == events)
+    }
+
+    /// The time stops at the file's end before its orders move the event clock there.
+    @Test(arguments: [
+        (Edition.current, ["ben raised overdue low", "ben pace fast -> slow", "ben entered quiet"]), (.third, []),
+    ])
+    func timersFireUntilTheEventClockReachesTheEndOfTheFile(edition: Edition, events: [String]) throws {
+        let shop = try FileShop(tags: [TagSource(name: "quiet", rule: "recency >= 22")], edition: edition)
+        shop.engine.stopTime(at: noon(25), now: nil)
+        for (customer, id, days) in [("ben", "a", 0), ("ben", "b", 0), ("ann", "c", 25)] as [(_, _, Int64)] {
+            Event(kind: .purchase, customer: customer, id: id, occurredAt: noon(days), amount: 1).apply(to: shop.engine)
+        }
+        _ = try shop.engine.takeChanges()
+        shop.engine.endImport(until: noon(25), at: nil)
         #expect(try shop.events(until: 60).filter { !$0.contains("win_back") } == events)
     }
 

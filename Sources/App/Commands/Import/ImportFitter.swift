@@ -57,7 +57,9 @@ struct ImportFitter {
         let engine = Engine(rules: configuration.rules, hashKey: Genesis.fixedHashKey)
         let applier = RecordApplier(engine: engine, version: version)
         // The days since the files' end are unknown, so the model must not take them for silence.
-        if configuration.watchOptions.mayLiveOnFiles, let end = importer.ordersKnownUntil { engine.stopTime(at: end) }
+        if configuration.watchOptions.mayLiveOnFiles, let end = importer.ordersKnownUntil {
+            engine.stopTime(at: end, now: nil)
+        }
         func settle(at time: Int64?) {
             repeat {
                 engine.finishSlice(advancingTo: time)

@@ -66,8 +66,7 @@ extension Engine {
             nextTimer = min(nextTimer, decideWarning(warning, code, row, result, features, decision))
             if result.dependsOnClicks { dependsOnClicks = true }
         }
-        // Ladders and warnings change next when a file moves the time on.
-        if imports.standsStill { nextTimer = .max }
+        if imports.standsStill { nextTimer = timerWhileTimeStands(nextTimer, at: now) }
         if !table.tags.isEmpty {
             let result = decideTags(features, decision, inheritedCauses)
             (nextTimer, dependsOnClicks) = (min(nextTimer, result.until), dependsOnClicks || result.dependsOnClicks)

@@ -77,6 +77,12 @@ extension Engine {
         return row.pointee.lastEvent <= time ? time : min(now, max(time, latestOrder(row)))
     }
 
+    /// Returns the timer for a rule whose result may change at `due`. Usually there is none, because only a file moves
+    /// the time on. But the event clock reaches the end of a file only while it reads that file's orders.
+    func timerWhileTimeStands(_ due: Int64, at now: Int64) -> Int64 {
+        rules.edition >= .fourth && now < due && rulesTime(at: due) == due ? due : .max
+    }
+
     /// Returns the time at which a grace period begins. One that is announced must not have passed before its event.
     func startOfGrace(_ features: Features, _ decision: Decision) -> Int64 {
         let isNews = decision.mute != .backfill && decision.decidedAt - features.time <= Engine.maxChangeAge
@@ -106,9 +112,9 @@ extension Engine {
     }
 
     /// Makes the rules stand still at `latest`. They never return to a time before one that they have seen.
-    package func stopTime(at latest: Int64, now: Int64? = nil) {
+    package func stopTime(at latest: Int64, now: Int64?) {
         if imports.standsStill { return moveTime(to: latest, isAnnounced: false, at: nil) }
-        // A timer that fires after this sets no next one, so a customer would stay where an overdue timer leaves them.
+        // Without this, the time that the rules have seen would depend on where the last slice has ended.
         if rules.edition >= .fourth { settleEveryone(at: now) }
         let seen = latestOrder() == nil ? nil : clock
         imports.standstill = .init(time: max(latest, seen ?? latest), knownUntil: latest)

@@ -21,7 +21,7 @@ extension Engine {
             let standsStill = imports.standsStill && rules.tags[tag].readsSilence
             if imports.standsStill { move(&features, of: ordinal, to: standsStill ? rulesTime : decision.decidedAt) }
             let result = code.rule.evaluate(features, rules.constants)
-            if !standsStill { until = min(until, result.until) }
+            until = min(until, standsStill ? timerWhileTimeStands(result.until, at: decision.decidedAt) : result.until)
             if result.dependsOnClicks { dependsOnClicks = true }
             if result.holds == (tags >> tag & 1 == 1) { continue }
             tags ^= 1 << tag
