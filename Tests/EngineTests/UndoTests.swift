@@ -187,6 +187,42 @@ extension Engine {
         #expect(events.count { $0.customer == "c1" && $0.summary == "tier gold -> member" } == 1)
     }
 
+    /// Returns what becomes of the wait for the win-back that `c0` has only without the edit, once they have joined `b`.
+    private func winBack(ofSurvivorIn engine: Engine) throws -> [String] {
+        try engine.run(to: time(ofDay: 64)).filter { $0.customer == "b" }.map(\.summary)
+            .filter { $0.contains("win_back") && !$0.hasPrefix("trialEntered") }
+    }
+
+    @Test(arguments: [true, false]) func anUndoRestoresTheWaitOfAMergedID(hasArrived: Bool) throws {
+        let engine = try editedShop()
+        engine.suspend("b")
+        let state = engine.leave("c0", into: "b")
+        if hasArrived { engine.join("b", state, isLast: false) }
+        try engine.run(under: right.rules())
+        engine.join("b", hasArrived ? [] : state)
+        #expect(try winBack(ofSurvivorIn: engine) == ["actionDue win_back action"])
+    }
+
+    @Test func anEditThatTheFileAdoptsIsNotUndoneForAMergedID() throws {
+        let engine = try editedShop()
+        engine.suspend("b")
+        let state = engine.leave("c0", into: "b")
+        try engine.run(under: mistaken.rules())
+        engine.join("b", state)
+        #expect(try winBack(ofSurvivorIn: engine).isEmpty)
+    }
+
+    /// The survivor's shard has undone an edit on day 0, and has not seen the edit of day 61 yet.
+    @Test func anOldUndoDoesNotUndoANewEditForAMergedID() throws {
+        let engine = Engine(rules: try right.rules(), hashKey: 0)
+        Merging.event(.purchase, "other", "o", 10).apply(to: engine)
+        try engine.run(under: mistaken.rules(edit: 1, without: right))
+        try engine.run(to: time(ofDay: 61), under: right.rules())
+        engine.suspend("b")
+        engine.join("b", try editedShop().leave("c0", into: "b"))
+        #expect(try winBack(ofSurvivorIn: engine).isEmpty)
+    }
+
     /// A backup from the day of an edit is restored after its undo. `c0` was in a grace period, and `c1` has moved up.
     @Test func anUndoDuringACatchUpIsAnnouncedAtItsEnd() throws {
         let engine = try shopWithAWithdrawnDowngrade()
@@ -216,6 +252,30 @@ extension Engine {
         engine.join("c0", [])
         events += try engine.run()
         #expect(events.filter { $0.customer == "c0" }.isEmpty)
+    }
+
+    /// The last rung has no rule that the notice could name. After 0.5.0 has crashed on that, the rest of its undo runs
+    /// in the third edition.
+    @Test(arguments: [Edition.third, .current])
+    func anUndoSurvivesAnAvertedDowngradeFromTheLastRung(edition: Edition) throws {
+        func rules(lostAfter days: Int, _ lastEdit: LastEdit? = nil) throws -> Ruleset {
+            let tier = LadderSource(
+                name: "tier",
+                rungs: [
+                    .init(name: "lost", rule: "recency >= \(days)", rank: 2), .init(name: "member", rule: nil, rank: 1),
+                ], grace: 30 * day)
+            return try Ruleset(
+                ladders: [tier], warnings: [], zone: .utc, currencyExponent: 0, halfLives: [7 * day, 28 * day],
+                mergesCustomers: true, edition: edition, lastEdit: lastEdit)
+        }
+        let right = try rules(lostAfter: 10)
+        let engine = Engine(rules: right, hashKey: 0)
+        Merging.event(.purchase, "c0", "o", 10).apply(to: engine)
+        #expect(try engine.run(to: time(ofDay: 11)).last?.summary == "pending tier member -> lost")
+        try engine.run(under: rules(lostAfter: 100, LastEdit(revision: 1, rulesWithout: right)))
+        engine.suspend("c0")
+        Merging.event(.purchase, "c0", "again", 10, on: 11).apply(to: engine)
+        #expect(try engine.run(under: right).isEmpty)
     }
 
     @Test func anUndoAddsNobodyToAOneOffCampaign() throws {

@@ -182,7 +182,9 @@ private struct Reconciliation {
         var target = code.decide(features, engine.rules.constants)
         code.applyMargin(to: &target, current: rung, features, engine.rules.constants)
         // An order during a suspension, or a fit that comes with the undo, may have averted the restored downgrade.
-        guard code.isDowngrade(from: rung, to: target.rung) || engine.rules.edition < .fourth else {
+        // Earlier editions announce it all the same, but crashed if the customer stays on the rung without a rule.
+        let isAnnouncedAnyway = engine.rules.edition < .fourth && code.rule(of: min(rung, target.rung)) != nil
+        guard code.isDowngrade(from: rung, to: target.rung) || isAnnouncedAnyway else {
             return engine.remove(entry - engine.store.first(of: row), row)
         }
         let time = beginEpisode(entry, after: last)

@@ -42,6 +42,7 @@ extension Engine {
     private static let undoLimit = CivilTime.millisecondsPerDay
     /// The shadow decisions go on for this much longer, so that an undo in the last minute still reaches every shard.
     private static let undoSlack = CivilTime.millisecondsPerDay / 24
+    private static let shadowDuration = undoLimit + undoSlack
 
     /// Returns the day that began with the edit, in which an undo restores. Returns nil if that day is over, or if the
     /// revision is not the latest edit.
@@ -53,8 +54,11 @@ extension Engine {
     /// False if the shard has not seen the latest edit arrive, as after an upgrade or a change of partitions.
     package var hasSeenEdit: Bool { undo.editedAt != .max }
 
-    /// True if the latest edit that this shard has seen was undone within its day.
-    var hasUndoneEdit: Bool { hasSeenEdit && undo.until < undo.editedAt + Engine.undoLimit + Engine.undoSlack }
+    /// Returns true if this shard has undone the edit that another shard was running at `time`. An undo reaches every
+    /// shard within the slack, so an edit that runs after that is a newer one, which has yet to arrive here.
+    func hasUndoneEdit(runningAt time: Int64) -> Bool {
+        hasSeenEdit && undo.until < undo.editedAt + Engine.shadowDuration && time < undo.until + Engine.undoSlack
+    }
 
     /// Call this while `rules` is still the old version.
     func prepareUndo(of new: Ruleset) {
@@ -63,10 +67,12 @@ extension Engine {
         guard next != last, let clock else { return }
         // An upgrade from 0.4.0 adds the latest edit to the version, although it has long been in force.
         if next > last && !new.hasSameDefinitions(as: rules) {
-            (undo.editedAt, undo.until) = (clock, clock + Engine.undoLimit + Engine.undoSlack)
+            (undo.editedAt, undo.until) = (clock, clock + Engine.shadowDuration)
         } else {
             // An undo after the day only brings back the earlier rules.
             if clock >= undo.until { undo.editedAt = .max }
+            // The edit may also have ended without an undo, for example because the file has adopted it.
+            if new.edition >= .fourth && !new.undoesLastEdit(of: rules) { undo.editedAt = .max }
             undo.until = min(undo.until, clock)
         }
     }

@@ -40,7 +40,7 @@ extension Engine {
         let row = table.row(ordinal)
         var moved = moved
         // The undo has overtaken this state on its way, or has not reached its shard yet.
-        if hasUndoneEdit, rules.edition >= .fourth, let restored = moved.shadow.take() {
+        if hasUndoneEdit(runningAt: moved.clock), rules.edition >= .fourth, let restored = moved.shadow.take() {
             moved.entries = moved.entries.filter { $0.kind != .warning } + restored.entries
             moved.waits = moved.waits.filter { !rules.isVerdict($0) } + restored.waits
         }
