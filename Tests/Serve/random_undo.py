@@ -6,11 +6,9 @@ import os
 import random
 import re
 
-from inboxes import ask
 from processes import request
 from served_shop import Shop, expect
-from till import Till
-from undo import await_rules, changes, edits, publish, summaries
+from undo import EditableShop, await_rules, by_id, changes, edits, publish, summaries
 
 # isort: split
 from business_days import DAY, days_of
@@ -74,19 +72,15 @@ class Workload(PlaybookWorkload):
         return mistaken
 
 
-class Story:
+class Story(EditableShop):
     def __init__(self, shop: Shop, seed: int) -> None:
         print(f"the shop's seed is {seed}")
-        self.shop, self.workload = shop, Workload(seed)
+        self.workload = Workload(seed)
         given = self.workload.given
         self.oracle = ConsentOracle(given)
         settings = json.loads(rfmd_yaml(given)) | {key: given[key] for key in ("playbooks", "contact", "campaigns")}
         del settings["kafka"], settings["inputs"]
-        self.till = Till(shop, **settings, cockpit=shop.settings["cockpit"] | {"editing": True})
-        # One shard has one clock, as the oracle does.
-        shop.configure(partitions=1)
-        self.till.start()
-        await_rules(shop)
+        super().__init__(shop, **settings)
 
     def send(self) -> None:
         while self.workload.lines:
@@ -94,29 +88,25 @@ class Story:
             expect(self.shop.post(json.loads(line)), 200)
             self.oracle.apply(self.oracle.read(line), None)
 
-    def crash(self, chance: float) -> None:
+    def maybe_crash(self, chance: float) -> None:
         if self.workload.random.random() < chance:
-            self.shop.kill()
-            self.till.start()
+            self.crash()
         await_rules(self.shop)
-
-    def states(self) -> dict[str, dict]:
-        return by_id(ask(self.shop, "/v1/customers.ndjson").splitlines())
 
     def settle(self) -> None:
         self.workload.mark()
         self.send()
         self.oracle.advance_all(self.workload.clock)
         marks = by_id(self.oracle.state_lines())["bystander"]["orders_total"]
-        self.shop.wait_for("the lines", lambda: self.states().get("bystander", {}).get("orders_total") == marks)
+        self.shop.wait_for("the lines", lambda: self.customers().get("bystander", {}).get("orders_total") == marks)
 
     def merge(self) -> None:
         """Waits for its end, because the events during a merge depend on how long it takes."""
         self.settle()
         old = self.workload.merge(sorted(self.oracle.customers.keys() - {"bystander"}))
         self.send()
-        self.crash(0.3)
-        self.shop.wait_for("the old id to leave", lambda: old not in self.states())
+        self.maybe_crash(0.3)
+        self.shop.wait_for("the old id to leave", lambda: old not in self.customers())
         self.shop.wait_for("the merge to end", lambda: re.search(
             r"\nrfmd_identity_open_merges\S* 0\n", request(self.shop.ports["daemon"], "/metrics")[1]))
 
@@ -128,11 +118,11 @@ class Story:
             self.send()
             if step % 15 == 12:
                 self.merge()
-        self.crash(0.5)
+        self.maybe_crash(0.5)
         self.settle()
 
     def differences(self) -> dict:
-        found, wanted = self.states(), by_id(self.oracle.state_lines())
+        found, wanted = self.customers(), by_id(self.oracle.state_lines())
         expect(found.keys(), wanted.keys())
         keys = [ladder["name"] for ladder in self.workload.given["ladders"]] + ["warnings", "orders_total"]
         return {
@@ -141,18 +131,17 @@ class Story:
 
     def events(self) -> tuple[list[dict], list[dict]]:
         """Returns rfmd's events about verdicts, and the oracle's."""
-        found = [event["data"] | {"type": event["type"]} for event in self.till.events()]
-        sides = found, self.oracle.decisions
+        sides = self.decisions(), self.oracle.decisions
         return tuple([event for event in side if VERDICT.match(event["type"])] for side in sides)
 
     def run(self) -> None:
         self.trade(60 * DAY, merges=6)
         publish(self.shop, changes=changes(self.workload.mistake()))
-        self.crash(0.5)
+        self.maybe_crash(0.5)
         self.trade(24 * HOUR, merges=4)
         assert self.differences()
         publish(self.shop, undo=edits(self.shop)["revision"])
-        self.crash(0.5)
+        self.maybe_crash(0.5)
         self.settle()
         expect(self.differences(), {})
         found, wanted = (views(side, self.oracle.customers) for side in self.events())
@@ -164,10 +153,6 @@ class Story:
         found, wanted = (summaries(side, since) for side in self.events())
         assert len(wanted) > 20
         assert found == wanted, f"missing: {list(wanted - found)[:5]}; extra: {list(found - wanted)[:5]}"
-
-
-def by_id(lines: list[str]) -> dict[str, dict]:
-    return {row["customer_id"]: row for row in map(json.loads, lines)}
 
 
 def views(events: list[dict], customers: dict) -> set[tuple]:

@@ -53,17 +53,40 @@ def await_rules(shop: Shop) -> None:
     shop.wait_for("the new rules", lambda: '"settled":true' in request(shop.data / "cockpit.socket", "/v1/edits")[1])
 
 
-class Story:
-    def __init__(self, shop: Shop, seed: int) -> None:
-        self.shop, self.random, self.now, self.numbers = shop, random.Random(seed), START, itertools.count()
-        given = rules(gold=300, silence=5)
-        self.oracle = PlaybookOracle(given | {"currency": "EUR", "contact": {}})
-        self.till = Till(
-            shop, **given, time={"zone": "UTC", "clock": "event"}, cockpit=shop.settings["cockpit"] | {"editing": True})
+def by_id(lines: list[str]) -> dict[str, dict]:
+    return {row["customer_id"]: row for row in map(json.loads, lines)}
+
+
+class EditableShop:
+    """A running shop whose rules a manager may edit."""
+
+    def __init__(self, shop: Shop, **settings: object) -> None:
+        self.shop = shop
+        self.till = Till(shop, **settings, cockpit=shop.settings["cockpit"] | {"editing": True})
         # One shard has one clock, as the oracle does.
         shop.configure(partitions=1)
         self.till.start()
         await_rules(shop)
+
+    def crash(self) -> None:
+        self.shop.kill()
+        self.till.start()
+        await_rules(self.shop)
+
+    def customers(self) -> dict[str, dict]:
+        return by_id(ask(self.shop, "/v1/customers.ndjson").splitlines())
+
+    def decisions(self) -> list[dict]:
+        """Returns the published events in the form of the oracle's decisions."""
+        return [event["data"] | {"type": event["type"]} for event in self.till.events()]
+
+
+class Story(EditableShop):
+    def __init__(self, shop: Shop, seed: int) -> None:
+        self.random, self.now, self.numbers = random.Random(seed), START, itertools.count()
+        given = rules(gold=300, silence=5)
+        self.oracle = PlaybookOracle(given | {"currency": "EUR", "contact": {}})
+        super().__init__(shop, **given, time={"zone": "UTC", "clock": "event"})
 
     def trade(self, seconds: int, orders: int) -> None:
         for _ in range(orders):
@@ -76,17 +99,11 @@ class Story:
         self.oracle.advance_all(self.now * 1000)
         self.shop.wait_for("the orders", lambda: self.states("orders_total") == self.wanted("orders_total"))
 
-    def crash(self) -> None:
-        self.shop.kill()
-        self.till.start()
-        await_rules(self.shop)
-
     def states(self, *keys: str) -> dict:
-        rows = map(json.loads, ask(self.shop, "/v1/customers.ndjson").splitlines())
-        return {row["customer_id"]: [row[key] for key in keys] for row in rows}
+        return {name: [row[key] for key in keys] for name, row in self.customers().items()}
 
     def wanted(self, *keys: str) -> dict:
-        return {row["customer_id"]: [row[key] for key in keys] for row in map(json.loads, self.oracle.state_lines())}
+        return {name: [row[key] for key in keys] for name, row in by_id(self.oracle.state_lines()).items()}
 
     def edit(self, mistake: dict) -> None:
         self.trade(15 * DAY + 7 * HOUR, 130)
@@ -110,8 +127,7 @@ class Story:
         self.trade(2 * HOUR, 1)
         since = instant(self.now)
         self.trade(12 * DAY, 40)
-        events = [event["data"] | {"type": event["type"]} for event in self.till.events()]
-        found, wanted = (summaries(side, since) for side in (events, self.oracle.decisions))
+        found, wanted = (summaries(side, since) for side in (self.decisions(), self.oracle.decisions))
         assert sum(kind == DUE for _, kind, *_ in wanted) > 5
         assert found == wanted, f"missing: {list(wanted - found)[:5]}; extra: {list(found - wanted)[:5]}"
 
