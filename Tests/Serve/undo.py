@@ -172,6 +172,10 @@ def catch_up(story: Story) -> None:
     expect(story.states("tier", "warnings"), story.wanted("tier", "warnings"))
     # The undo now precedes the orders since the backup, which therefore end some of the waits that it has restored.
     expect({event["type"] for event in story.till.events() if event["id"] not in published} - {SKIPPED}, set())
+    skips = collections.Counter(
+        tuple(map(event.get, ("customer_id", "playbook", "triggered_at", "reason")))
+        for event in story.decisions() if event["type"] == SKIPPED)
+    expect(set(skips.values()), {1})
 
 
 def test_a_backup_from_between_an_edit_and_its_undo_is_restored(shop: Shop) -> None:
