@@ -103,6 +103,19 @@ private struct Input {
         }
     }
 
+    /// The update gives the order of `b` to an erased id. It follows a repeated request, but is stamped before it.
+    @Test(arguments: [[], ["shop"]]) func aSlowUpdateAfterARepeatedErasureTakesNoOrder(kept: [String]) throws {
+        let inputs = [Input("order", "b", at: 1), Input("erase", "a", at: 2)]
+        _ = try read(inputs)
+        erased.keepOffsets(in: kept)
+        let again = try read(inputs + [Input("erase", "a", at: 9), Input("order", "a", at: 7, placed: 1)])
+        withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure") {
+            #expect(again.filter { $0.hasPrefix("b ") } == ["b 1"])
+        } when: {
+            kept.isEmpty
+        }
+    }
+
     /// The restore has found neither id, because the events that named them are lost.
     @Test func anErasureAfterTheBackupIsAnnouncedOnceForEveryID() throws {
         var link = Input("purchase", "a", at: 2)

@@ -75,8 +75,9 @@ import Testing
 
     /// A restore keeps a link that the first reading dropped, while the erasures of the first reading stay. In the first
     /// seed, that link fills `identity.max_ids`, so a later one is refused. In the second, it outlasts a repeated
-    /// erasure. If a change reshuffles these runs, find such seeds again.
-    @Test(arguments: [850_009_214, 860_000_365] as [UInt64]) func aKeptLinkChangesNothingElse(seed: UInt64) {
+    /// erasure. The third is like the first, but with a recount. If a change reshuffles these runs, find such seeds again.
+    @Test(arguments: [850_009_214, 860_000_365, 3_253_275_283_656] as [UInt64])
+    func aKeptLinkChangesNothingElse(seed: UInt64) {
         let outcome = Simulation.run(seed)
         withKnownIssue("the erased list does not note the links that it has dropped") {
             #expect(outcome.passed, "\(outcome.violations)")
