@@ -115,7 +115,8 @@ extension Engine {
     package func stopTime(at latest: Int64, now: Int64?) {
         if imports.standsStill { return moveTime(to: latest, isAnnounced: false, at: nil) }
         // Without this, the time that the rules have seen would depend on where the last slice has ended.
-        if rules.edition >= .fourth { settleEveryone(at: now) }
+        // After a recount, the intake only repeats an earlier stop, and the rules must not see the days since.
+        if rules.edition >= .fourth { settleEveryone(at: catchUp == nil ? now : nil) }
         let seen = latestOrder() == nil ? nil : clock
         imports.standstill = .init(time: max(latest, seen ?? latest), knownUntil: latest)
     }
