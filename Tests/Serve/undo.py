@@ -194,14 +194,14 @@ def test_the_state_on_which_an_earlier_release_kept_crashing_opens(shop: Shop) -
     catch_up(story)
 
 
-def an_undo_in_a_quiet_shop(shop: Shop, silence: int = 2 * DAY) -> None:
+def test_an_undo_in_a_quiet_shop(shop: Shop) -> None:
     """Neither an order nor a timer has moved the shard's clock since Ann's order. The undo follows the edit at once."""
     quiet = EditableShop(shop, **rules(gold=300, silence=5))
     now = int(shop.clock.now())
     order = {"type": "purchase", "event_id": "e1", "occurred_at": instant(now), "customer_id": "ann", "amount": "50"}
     expect(shop.post(order), 200)
     shop.wait_for("the order", quiet.customers)
-    quiet.till.go_to(now + silence)
+    quiet.till.go_to(now + 2 * DAY)
     await_rules(shop)
     publish(shop, changes=changes(rules(gold=30, silence=5)))
     await_rules(shop)
@@ -211,11 +211,8 @@ def an_undo_in_a_quiet_shop(shop: Shop, silence: int = 2 * DAY) -> None:
     preview = json.loads(ask(shop, "/v1/edits/preview", b'{"revision": 1, "undo": 1}'))
     assert preview["undo"]["restores"], "the undo comes too late"
     publish(shop, undo=1)
-    shop.wait_for("Ann's earlier tier", lambda: quiet.customers()["ann"]["tier"] == "member")
-
-
-def test_an_undo_after_a_quiet_hour(shop: Shop) -> None:
-    an_undo_in_a_quiet_shop(shop, silence=HOUR)
+    await_rules(shop)
+    expect(quiet.customers()["ann"]["tier"], "member")
 
 
 def test_a_correction_reaches_those_whom_a_paused_campaign_missed(shop: Shop) -> None:

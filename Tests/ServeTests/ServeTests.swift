@@ -27,14 +27,6 @@ import Testing
     @Test func undoRestoresDespiteKillsAndAPauseFreesTheCap() throws { try run("undo") }
     @Test func undoOfRandomRulesAgreesWithTheOracle() throws { try run("random_undo") }
 
-    @Test func undoRestoresInAQuietShop() throws {
-        try withKnownIssue("an edit is dated by its shard's latest record or timer, so its day may be over at once") {
-            try run("undo.an_undo_in_a_quiet_shop")
-        } matching: {
-            $0.comments.contains { $0.rawValue.contains("AssertionError: the undo comes too late") }
-        }
-    }
-
     @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {
         try withKnownIssue("a recount forgets all waits") {
             try run("silence.recount_during_a_hold")

@@ -117,8 +117,8 @@ private final class NoMembership: Membership {}
         shard.applier = RecordApplier(engine: Engine(rules: tagged.rules, hashKey: 1, emitFrom: end), version: version)
         try applyProfile(born: "1980-05-17")
         version.writesProfiles = true
-        #expect(shard.mustEndBackfill(before: untagged.version, wallTime: end))
-        #expect(!shard.mustEndBackfill(before: version, wallTime: end))
+        #expect(shard.step(towards: untagged.version, wallTime: end, endOffsets: [nil]) == .wait)
+        #expect(shard.step(towards: version, wallTime: end, endOffsets: [nil]) == .install)
     }
 
     @Test func theTopicIsListedOnlyForAVersionWithTags() {

@@ -115,15 +115,7 @@ final class AssignedShards {
         let (shard, wallTime, configured) = (active.shard, ports.clock.now(), session.configuredVersion)
         if (shard.versionDigest != configured.digest || active.profiles.needsSweep) && shard.engine.isSettled {
             try shard.checkCompatible(configured, session.versions)
-            if shard.mustEndBackfill(before: configured.version, wallTime: wallTime) {
-                return shard.sliceEndingBackfill(
-                    before: configured.version, wallTime: wallTime,
-                    endOffsets: shard.inputs.map { source.endOffset(of: $0.partition) })
-            }
-            var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
-            slice.installsVersion = true
-            session.observe(.versionInstalled(shard: shard.index, version: configured.digest.short))
-            return slice
+            return sliceTowardsConfiguredVersion(shard, wallTime: wallTime)
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
         // moment. Wait for the clock to settle rather than rejecting the records.
@@ -131,12 +123,29 @@ final class AssignedShards {
             if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil
         }
-        if let slice = shard.cutSlice(
-            wallTime: wallTime, endOffsets: shard.inputs.map { source.endOffset(of: $0.partition) })
-        {
+        if let slice = shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets(of: shard)) { return slice }
+        return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
+    }
+
+    private func sliceTowardsConfiguredVersion(_ shard: Shard, wallTime: Int64) -> Slice? {
+        let configured = session.configuredVersion
+        switch shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard)) {
+        case .wait:
+            return nil
+        case .advanceClock(let time):
+            var slice = shard.emptySlice(wallTime: wallTime)
+            slice.caughtUpAt = time
+            return slice
+        case .install:
+            var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
+            slice.installsVersion = true
+            session.observe(.versionInstalled(shard: shard.index, version: configured.digest.short))
             return slice
         }
-        return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
+    }
+
+    private func endOffsets(of shard: Shard) -> [EndOffsetSample?] {
+        shard.inputs.map { source.endOffset(of: $0.partition) }
     }
 
     /// Replays one slice. Returns false if its records have not been fetched yet.

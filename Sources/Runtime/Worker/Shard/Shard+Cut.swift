@@ -24,41 +24,6 @@ extension Shard {
         return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil
     }
 
-    /// Returns true if the clock must advance to the end of the backfill period before `next` is installed. Backfill
-    /// means old records that emit no events. The period ends at `emitFrom`. If a shard has seen only backfill, its
-    /// clock is still before `emitFrom` even after the wall clock has passed that time, so a rules version installed
-    /// now would emit no events.
-    ///
-    /// Returns false if `next` changes only the inputs, `identity`, `erasure` or profiles, which emits no events.
-    /// Besides, the change may reroute an input through the intake, rfmd's repartitioning stage, while that input still
-    /// holds unread backfill.
-    func mustEndBackfill(before next: Version, wallTime: Int64) -> Bool {
-        guard applier.version.clockMode == .wall, let clock = engine.clock else { return false }
-        guard clock < engine.emitFrom && engine.emitFrom <= wallTime && inputs.allSatisfy({ $0.bufferedCount == 0 })
-        else { return false }
-        var changed = applier.version
-        changed.mappings = next.mappings
-        changed.mergesCustomers = next.mergesCustomers
-        changed.erasesCustomers = next.erasesCustomers
-        changed.writesProfiles = next.writesProfiles
-        return changed.digest != next.digest
-    }
-
-    /// Returns an empty slice that advances the clock to the end of the backfill period or beyond. Returns nil until
-    /// all inputs are known to be completely read up to that time. Inputs that `next` removes are ignored, because they
-    /// are no longer fetched.
-    func sliceEndingBackfill(before next: Version, wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
-        let caughtUpTimes = zip(inputs, endOffsets).compactMap { input, end in
-            next.mappings.contains { $0.topic == input.partition.topic }
-                ? input.caughtUpAt(end, wallTime: wallTime) : engine.emitFrom
-        }
-        guard caughtUpTimes.count == inputs.count, let caughtUpAt = caughtUpTimes.min(), caughtUpAt >= engine.emitFrom
-        else { return nil }
-        var slice = emptySlice(wallTime: wallTime)
-        slice.caughtUpAt = caughtUpAt
-        return slice
-    }
-
     /// True if an input's next offset has not moved past the transaction markers that were fetched after its last
     /// record.
     var hasTrailingMarkers: Bool { inputs.contains { $0.bufferedCount == 0 && $0.readUpTo > $0.nextOffset } }
