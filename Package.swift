@@ -100,22 +100,23 @@ let package = Package(
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker", "Disk"]),
 
         // Serve: answers queries about customers, and delivers their events.
-        library("Serve/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
-        library("Serve/Feed", ["Model", "Codec", "Intake", "Worker"]),
-        library("Serve/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
-        library("Serve/History", ["SQLite", "Disk"]),
+        library("Insight/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
+        library("Deliver/Feed", ["Model", "Codec", "Intake", "Worker"]),
         library(
-            "Serve/Reporting",
+            "Operations/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
+        library("Insight/History", ["SQLite", "Disk"]),
+        library(
+            "Insight/Reporting",
             ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "History", "Assets", "Analysis", "Feed"]),
         library(
-            "Serve/Cockpit",
+            "Insight/Cockpit",
             [
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
                 "Analysis", "Reporting", "Disk",
             ],
             assets: ["openapi.json"]),
         library(
-            "Serve/Delivery",
+            "Deliver/Delivery",
             [
                 "CCrypto", "CPostgres", "CSodium", "CZlib", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient",
                 "History", "Feed",
@@ -130,25 +131,25 @@ let package = Package(
         library("Support/HTTPClient", ["CCurl", "Model"]),
 
         // App: the configuration, the commands and the executable.
-        library("App/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
-        library("App/Options", ["CGetopt", "Model"], cold),
-        library("App/Demo", ["Model", "Worker"]),
-        library("App/TextIO", ["Model", "History", "Disk"]),
+        library("Config/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
+        library("CLI/Options", ["CGetopt", "Model"], cold),
+        library("CLI/Demo", ["Model", "Worker"]),
+        library("Support/TextIO", ["Model", "Disk"]),
         library(
-            "App/Config",
+            "Config/Config",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "LocalLog", "Registry",
                 "HTTPServer",
                 "HTTPClient", "Settings", "Analysis", "Delivery", "TextIO",
             ], cold),
         library(
-            "App/Offline",
+            "Operations/Offline",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Registry", "History",
                 "Reporting", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
             ]),
         library(
-            "App/Daemon",
+            "Services/Daemon",
             [
                 "CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport",
                 "LocalLog", "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History",
@@ -156,14 +157,14 @@ let package = Package(
                 "Disk",
             ]),
         library(
-            "App/Commands",
+            "CLI/Commands",
             [
                 "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "LocalLog",
                 "SnapshotStore", "Telemetry", "HTTPServer", "HTTPClient", "History", "Reporting", "Cockpit", "Settings",
                 "Options", "Demo", "Bench", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Offline", "Daemon",
                 "Backup", "Disk",
             ]),
-        executable("App/rfmd", ["Commands"]),
+        executable("CLI/rfmd", ["Commands"]),
 
         // Tools: the benchmarks, and the simulator, which is not shipped (docs/development/simulation.md).
         library(

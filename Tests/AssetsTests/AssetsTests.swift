@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct AssetsTests {
     @Test(arguments: [
-        ("Sources", "Page"), ("Sources/App/Settings", "Formats"), ("Sources/App/Settings", "Presets"),
+        ("Sources", "Page"), ("Sources/Config/Settings", "Formats"), ("Sources/Config/Settings", "Presets"),
     ])
     func everyFileIsEmbeddedUnchanged(target: String, folder: String) throws {
         let directory = Repository.root.appending(path: "\(target)/\(folder)")

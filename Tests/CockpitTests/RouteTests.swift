@@ -271,7 +271,7 @@ import Testing
     /// Compares methods, paths and parameters. `everyResponseMatchesTheOpenAPIDescription` checks the responses of a
     /// running server.
     @Test func theTableAgreesWithTheOpenAPIDescription() throws {
-        let text = try Repository.text("Sources/Serve/Cockpit/openapi.json")
+        let text = try Repository.text("Sources/Insight/Cockpit/openapi.json")
         let document = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
         let components = try #require(document["components"] as? [String: Any])
         let shared = try #require(components["parameters"] as? [String: Any])

@@ -49,7 +49,7 @@ import Testing
     }
 
     @Test func aRuleMayBeAsLongAsTheOpenAPIDescriptionSays() throws {
-        let description = try Repository.text("Sources/Serve/Cockpit/openapi.json")
+        let description = try Repository.text("Sources/Insight/Cockpit/openapi.json")
         let promise = try #require(description.firstMatch(of: /A rule of at most ([\d,]+) bytes/)).1
         let limit = try #require(Int(promise.replacing(",", with: "")))
         for (bytes, status) in [(limit + 1, 422), (limit, 204)] {

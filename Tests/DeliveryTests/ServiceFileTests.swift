@@ -234,7 +234,7 @@ import Worker
 
     @Test func everyStoreOfTheCockpitIsOnTheListThatBackupsUse() throws {
         var opened: Set<String> = []
-        let folders = ["Sources/App/Daemon/Cockpit", "Sources/Serve/History"]
+        let folders = ["Sources/Services/Daemon/Cockpit", "Sources/Insight/History"]
         for file in try folders.flatMap({ try Repository.files($0, suffixes: [".swift"]) }) {
             let paths = try Repository.text(file).matches(of: /"\\\([\w.]*folder[\w.]*\)\/(\w[\w.]*)"/)
             opened.formUnion(paths.map { String($0.1) })

@@ -127,7 +127,7 @@ import Testing
     /// Every key that a mapping may contain must appear in docs/mapping.md.
     @Test func everyMappingKeyIsDocumented() throws {
         let text = try Repository.text("docs/mapping.md")
-        let reader = try Repository.text("Sources/App/Settings/Loader/MappingReader.swift")
+        let reader = try Repository.text("Sources/Config/Settings/Loader/MappingReader.swift")
         let keys = Set(
             reader.matches(
                 of:

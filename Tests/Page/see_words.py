@@ -71,7 +71,7 @@ def own_typed_numbers_in_the_builder_and_in_rules(place: Place) -> None:
 
 def preset_rules() -> list[str]:
     """Returns the rules of all presets."""
-    texts = "".join(path.read_text() for path in (server.PAGE.parent / "App/Settings/Presets").glob("*.yaml"))
+    texts = "".join(path.read_text() for path in (server.PAGE.parent / "Config/Settings/Presets").glob("*.yaml"))
     folded = re.sub(r">-\n\s+|\n\s+(?=\|\|)", " ", texts)
     return [rule.strip(" }") for rule in re.findall(r"^[^#\n]*\bwhen: (.*)", folded, re.MULTILINE)]
 

@@ -149,7 +149,7 @@ import Testing
 
     #if SLOW_TESTS
     @Test func everyExampleIsValid() throws {
-        let folders = ["Config", "docs/examples", "Sources/App/Settings", "Tests/IntakeTests/Topics"]
+        let folders = ["Config", "docs/examples", "Sources/Config/Settings", "Tests/IntakeTests/Topics"]
         let paths =
             try folders.flatMap { try Repository.files($0, suffixes: [".yaml"]) }
             + Repository.files("Tests/SettingsTests/Fixtures", suffixes: [".yaml"]).filter { $0.contains("/good-") }

@@ -43,7 +43,7 @@ import Testing
 
     /// The C library is the loader's only way to the machine. Each of these files asks for the text's origin first.
     @Test func onlyTheGuardedFilesImportTheCLibrary() throws {
-        let root = Repository.root.appending(path: "Sources/App/Settings")
+        let root = Repository.root.appending(path: "Sources/Config/Settings")
         let importers = try FileManager.default.subpathsOfDirectory(atPath: root.path).filter { name in
             guard name.hasSuffix(".swift") else { return false }
             return try String(contentsOf: root.appending(path: name), encoding: .utf8).contains("import Glibc")

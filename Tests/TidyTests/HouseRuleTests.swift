@@ -32,7 +32,7 @@ import Testing
             "Sources/Core/Codec/Records/FeedbackDecoder.swift",
             "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
             "Sources/Support/SQLite/Database.swift", "Sources/Runtime/LocalLog/",
-            "Sources/Serve/Delivery/Postgres/PostgresConnection.swift",
+            "Sources/Deliver/Delivery/Postgres/PostgresConnection.swift",
             "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",
             "Sources/Runtime/SnapshotStore/", "Sources/Tools/Simulator/World/World.swift",
             "Sources/Tools/Simulator/Scheduler/Fiber.swift", "Sources/Tools/Simulator/Identity/ReadOrder.swift",

@@ -6,7 +6,7 @@
 
 static const rfmd_asset assets[] = {
     {"openapi.json", (const unsigned char[]){
-#embed "../../Serve/Cockpit/openapi.json"
+#embed "../../Insight/Cockpit/openapi.json"
     , 0}},
     {"Page/api.js", (const unsigned char[]){
 #embed "../../Page/api.js"
@@ -231,82 +231,82 @@ static const rfmd_asset assets[] = {
 #embed "../../../Config/rfmd.schema.json"
     , 0}},
     {"Formats/adyen-captures.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/adyen-captures.yaml"
+#embed "../../Config/Settings/Formats/adyen-captures.yaml"
     , 0}},
     {"Formats/adyen.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/adyen.yaml"
+#embed "../../Config/Settings/Formats/adyen.yaml"
     , 0}},
     {"Formats/cloudevents.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/cloudevents.yaml"
+#embed "../../Config/Settings/Formats/cloudevents.yaml"
     , 0}},
     {"Formats/debezium-mongodb.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/debezium-mongodb.yaml"
+#embed "../../Config/Settings/Formats/debezium-mongodb.yaml"
     , 0}},
     {"Formats/debezium.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/debezium.yaml"
+#embed "../../Config/Settings/Formats/debezium.yaml"
     , 0}},
     {"Formats/jdbc.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/jdbc.yaml"
+#embed "../../Config/Settings/Formats/jdbc.yaml"
     , 0}},
     {"Formats/magento.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/magento.yaml"
+#embed "../../Config/Settings/Formats/magento.yaml"
     , 0}},
     {"Formats/native.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/native.yaml"
+#embed "../../Config/Settings/Formats/native.yaml"
     , 0}},
     {"Formats/segment.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/segment.yaml"
+#embed "../../Config/Settings/Formats/segment.yaml"
     , 0}},
     {"Formats/sensors.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/sensors.yaml"
+#embed "../../Config/Settings/Formats/sensors.yaml"
     , 0}},
     {"Formats/shopify.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/shopify.yaml"
+#embed "../../Config/Settings/Formats/shopify.yaml"
     , 0}},
     {"Formats/square.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/square.yaml"
+#embed "../../Config/Settings/Formats/square.yaml"
     , 0}},
     {"Formats/stripe.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/stripe.yaml"
+#embed "../../Config/Settings/Formats/stripe.yaml"
     , 0}},
     {"Formats/taobao.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/taobao.yaml"
+#embed "../../Config/Settings/Formats/taobao.yaml"
     , 0}},
     {"Formats/wechat-shop.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/wechat-shop.yaml"
+#embed "../../Config/Settings/Formats/wechat-shop.yaml"
     , 0}},
     {"Formats/woocommerce.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/woocommerce.yaml"
+#embed "../../Config/Settings/Formats/woocommerce.yaml"
     , 0}},
     {"Formats/youzan.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Formats/youzan.yaml"
+#embed "../../Config/Settings/Formats/youzan.yaml"
     , 0}},
     {"Presets/activity.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/activity.yaml"
+#embed "../../Config/Settings/Presets/activity.yaml"
     , 0}},
     {"Presets/adaptive.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/adaptive.yaml"
+#embed "../../Config/Settings/Presets/adaptive.yaml"
     , 0}},
     {"Presets/cn8.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/cn8.yaml"
+#embed "../../Config/Settings/Presets/cn8.yaml"
     , 0}},
     {"Presets/education.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/education.yaml"
+#embed "../../Config/Settings/Presets/education.yaml"
     , 0}},
     {"Presets/four-tier.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/four-tier.yaml"
+#embed "../../Config/Settings/Presets/four-tier.yaml"
     , 0}},
     {"Presets/metal.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/metal.yaml"
+#embed "../../Config/Settings/Presets/metal.yaml"
     , 0}},
     {"Presets/personas.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/personas.yaml"
+#embed "../../Config/Settings/Presets/personas.yaml"
     , 0}},
     {"Presets/shopify11.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/shopify11.yaml"
+#embed "../../Config/Settings/Presets/shopify11.yaml"
     , 0}},
     {"Presets/subscription.yaml", (const unsigned char[]){
-#embed "../../App/Settings/Presets/subscription.yaml"
+#embed "../../Config/Settings/Presets/subscription.yaml"
     , 0}},
 };
 

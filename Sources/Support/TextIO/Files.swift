@@ -1,7 +1,5 @@
-// Reads small files, folders and spooled exports.
+// Reads small files and folders.
 import Glibc
-import History
-import Model
 
 package enum Files {
     /// Reads up to 16 KiB of a file. The size is fixed because files in /proc and /sys report a size of 0.
@@ -33,15 +31,4 @@ package func resolvedPath(_ path: String) -> String? {
     guard let resolved = realpath(path, nil) else { return nil }
     defer { free(resolved) }
     return String(cString: resolved)
-}
-
-extension Spool {
-    package func forEachBlock(_ body: ([UInt8]) throws(TextFailure) -> Void) throws(TextFailure) {
-        for index in 0... {
-            let bytes: [UInt8]?
-            do { bytes = try block(index) } catch { throw TextFailure(text: error.temporaryFileText) }
-            guard let bytes else { return }
-            try body(bytes)
-        }
-    }
 }

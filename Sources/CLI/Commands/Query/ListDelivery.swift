@@ -4,6 +4,7 @@ import Disk
 import Glibc
 import History
 import Model
+import Reporting
 import Settings
 import TextIO
 

@@ -5,6 +5,7 @@ import HTTPServer
 import History
 import Model
 import Options
+import Reporting
 import Settings
 import TextIO
 

@@ -5,6 +5,7 @@ import Delivery
 import History
 import Intake
 import Model
+import Reporting
 import Rules
 import TextIO
 import Worker
