@@ -37,7 +37,7 @@ private struct EditedShop {
     mutating func publish(_ kind: Edit.Kind, _ name: String, _ change: Edit.Change) throws {
         revision += 1
         let file = try Configuration.load(
-            text: Array(fixture.yaml.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(fixture.yaml.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         let (nonce, object) = (Digest(high: 0, low: UInt64(revision)), Edit.Object(kind: kind, name: name))
         let edit = Edit(object: object, change: change, base: file.base(of: object))
         let (key, value) = EditLog(group: fixture.topics.group).record(

@@ -34,7 +34,7 @@ import Worker
     init() throws {
         folder = try TemporaryFolder()
         let yaml = "inputs: [{topic: shop}]\nidentity: {}\ntime: {clock: event}\npreset: adaptive\n"
-        configuration = try Configuration.load(folder.write(yaml, to: "rfmd.yaml"), isForKafka: false)
+        configuration = try Configuration.load(folder.write(yaml, to: "rfmd.yaml"), usesTopics: false)
         let (version, rules) = (configuration.version, configuration.rules)
         let genesis = Genesis(id: .zero, group: "g", createdAt: 0, emitFrom: .min, startOffsets: [:])
         let shards = (0..<3).map { _ in

@@ -19,7 +19,7 @@ import Worker
             preset: four-tier
             attributes: { marketing: consent, calls: consent }
             """
-        let configuration = try Configuration.load(folder.write(yaml, to: "rfmd.yaml"), isForKafka: false)
+        let configuration = try Configuration.load(folder.write(yaml, to: "rfmd.yaml"), usesTopics: false)
         let version = configuration.version
         let genesis = Genesis(id: .zero, group: "g", createdAt: 0, emitFrom: .min, startOffsets: [:])
         let engine = genesis.makeEngine(rules: configuration.rules, limits: version.limits)

@@ -14,7 +14,7 @@ import Worker
 
     private func load(ladders: String, _ more: String = "") throws(SettingsProblems) -> Configuration {
         let text = "kafka: { bootstrap: b }\ninputs: [{ topic: in }]\nladders: [\(ladders)]\n\(more)"
-        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     private func problem(ladders: String, _ more: String = "") -> String {

@@ -49,7 +49,7 @@ final class EditedShop: RuleEditor {
 
     private static func load(_ text: String) throws -> LiveConfiguration {
         let configuration = try Configuration.load(
-            text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
+            text: Array(text.utf8), file: "f", origin: .operatorFile, usesTopics: false)
         return LiveConfiguration(configuration)
     }
 

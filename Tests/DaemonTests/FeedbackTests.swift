@@ -48,7 +48,7 @@ import Worker
 
     private func version(_ text: String) throws -> Version {
         try Configuration.load(
-            text: Array((Self.declarations + text).utf8), file: "rfmd.yaml", origin: .operatorFile, isForKafka: false
+            text: Array((Self.declarations + text).utf8), file: "rfmd.yaml", origin: .operatorFile, usesTopics: false
         )
         .version
     }
@@ -178,7 +178,7 @@ import Worker
     @Test func theMappingIsStoredOnlyWhileFeedbackIsRead() throws {
         let named = "inputs: [{ topic: t, format: segment, kind: { feedback: [mail] }, fields: { arm: /a } }]\n"
         let withoutConsents = try Configuration.load(
-            text: Array(named.utf8), file: "test", origin: .operatorFile, isForKafka: false
+            text: Array(named.utf8), file: "test", origin: .operatorFile, usesTopics: false
         ).version
         #expect(withoutConsents.mappings[0].feedback.isEmpty)
         #expect(try version(named).mappings == version(Self.enabled + named).mappings)

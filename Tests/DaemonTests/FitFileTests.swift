@@ -21,7 +21,7 @@ import Testing
         let rules = "warnings: [{ name: w, severity: low, when: spend_total > mean(spend_total) }]"
         let configuration = try Configuration.load(
             text: Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n\(rules)".utf8), file: "c",
-            origin: .operatorFile, isForKafka: false)
+            origin: .operatorFile, usesTopics: false)
         let folder = try TemporaryFolder()
         defer { withExtendedLifetime(folder) {} }
         let path = try folder.write(text, to: "fit.yaml")

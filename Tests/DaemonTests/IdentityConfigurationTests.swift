@@ -15,7 +15,7 @@ import Worker
     private func load(_ text: String, input: String = "") throws -> Configuration {
         let whole = "kafka: { bootstrap: b }\ninputs: [{ topic: t\(input) }]\n\(text)"
         return try Configuration.load(
-            text: Array(whole.utf8), file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
+            text: Array(whole.utf8), file: "rfmd.yaml", origin: .operatorFile, usesTopics: false)
     }
 
     @Test(arguments: ["identity:", "identity: {}", "erasure:"])

@@ -20,7 +20,7 @@ import Testing
         defer { withExtendedLifetime((server, folder)) {} }
         let text = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\ncockpit: { socket: \(socket) }\n"
         let cockpit = CockpitClient(
-            try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false))
+            try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false))
         #expect(LiveCustomer.find("bo", cockpit) == .absent(similar: nil))
         #expect(
             LiveCustomer.find("ann", cockpit) == .unknown(reason: "the cockpit cannot read all customers at the moment")

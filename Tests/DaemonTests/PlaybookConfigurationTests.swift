@@ -21,7 +21,7 @@ import Testing
     private static let crm = "kind: klaviyo, key: k"
 
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {
-        try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     private func problems(_ text: String) -> [SettingsProblem] {

@@ -15,7 +15,7 @@ import Worker
             playbooks: [{ name: sale, trigger: { once: \(year)-06-01T09:00:00Z } }]
 
             """
-        let file = try Configuration.load(text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
+        let file = try Configuration.load(text: Array(text.utf8), file: "f", origin: .operatorFile, usesTopics: false)
         let lines = PlaybookOutlook(file, PublishedState(group: "rfmd")).playbooks
         #expect(lines.contains { $0.contains("reaches only those who still wait") } == isPast)
     }

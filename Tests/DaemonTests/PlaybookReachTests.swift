@@ -154,7 +154,7 @@ import Testing
         shards.start([try SavedState.read(state)])
         defer { shards.stop() }
         let version = try Configuration.load(
-            text: Array((Self.rules + Self.playbooks).utf8), file: "new.yaml", origin: .operatorFile, isForKafka: false
+            text: Array((Self.rules + Self.playbooks).utf8), file: "new.yaml", origin: .operatorFile, usesTopics: false
         ).version
         let end = Self.firstNoon + 359 * CivilTime.millisecondsPerDay
         let exact = try PlaybookReach(AllShards(shards), version, until: end).playbooks[1]

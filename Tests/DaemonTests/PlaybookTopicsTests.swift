@@ -21,7 +21,7 @@ import Worker
     private func load(_ more: String) throws(SettingsProblems) -> Configuration {
         let text = "kafka: { bootstrap: b }\ninputs: [{ topic: in }]\nsnapshots: { folder: \"\(folder.url.path)\" }\n"
         return try Configuration.load(
-            text: Array((text + more).utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array((text + more).utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     private func problem(_ more: String) -> String {

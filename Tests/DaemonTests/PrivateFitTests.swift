@@ -44,7 +44,7 @@ import Worker
     private func state(customers: Int, fit: Fit? = nil) throws -> StaticShard {
         var configuration = try Configuration.load(
             text: Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]".utf8), file: "c", origin: .operatorFile,
-            isForKafka: false)
+            usesTopics: false)
         if let fit { configuration.use(fit) }
         let folder = try TemporaryFolder()
         defer { withExtendedLifetime(folder) {} }

@@ -40,7 +40,7 @@ import Testing
         var fits = PublishedFits(group: "g")
         for record in records { fits.add(VersionsRecord(record)) }
         let configuration = try Configuration.load(
-            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         return RefitPolicy(configuration: configuration, fits: fits, now: Self.now)
     }
 

@@ -23,7 +23,7 @@ import Worker
     }
 
     private func load(_ more: String) throws(SettingsProblems) -> Configuration {
-        try Configuration.load(text: Array(text(more).utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        try Configuration.load(text: Array(text(more).utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     private func problem(_ more: String) -> String {

@@ -48,7 +48,7 @@ import Worker
         let text =
             "kafka: { bootstrap: 'unused.invalid:9092', group: shop }\ninputs: [{ topic: orders }]\ncockpit: { editing: \(editing) }"
         let file = try Configuration.load(
-            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         return VersionsWatch(file, Logger(format: .text)) { [topic] in topic }
     }
 

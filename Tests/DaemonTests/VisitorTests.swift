@@ -154,7 +154,7 @@ private let declarations = """
 
         init(_ yaml: String) throws {
             let configuration = try Configuration.load(
-                text: Array(yaml.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+                text: Array(yaml.utf8), file: "test", origin: .operatorFile, usesTopics: false)
             engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: 1)
             applier = RecordApplier(engine: engine, version: configuration.version)
         }

@@ -17,7 +17,7 @@ import Worker
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {
         let base = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\npreset: four-tier\n"
         return try Configuration.load(
-            text: Array((base + text).utf8), file: "f", origin: .operatorFile, isForKafka: false)
+            text: Array((base + text).utf8), file: "f", origin: .operatorFile, usesTopics: false)
     }
 
     /// Returns the errors from loading the configuration or, if it loads, from reading its secrets.

@@ -244,7 +244,7 @@ import Worker
             [#"{"next_offsets":{"known":[9],"new":[7],"other":[5]}}"#]
             + (1...2_001).map { #"{"customer_id":"c.\#($0)","tier":"gold","recency":4}"# }
         let sync = ProfileSync(ladders: ["tier"], topics: ["known", "new"], now: 1_767_268_800_000)
-        let (export, bytes) = (Spool(), Array((lines.joined(separator: "\n") + "\n").utf8))
+        let (export, bytes) = (ExportFile(), Array((lines.joined(separator: "\n") + "\n").utf8))
         for start in stride(from: 0, to: bytes.count, by: 37) { export.append(Array(bytes[start...].prefix(37))) }
         #expect(throws: TextFailure.self) { try sync.add(export, to: queue) }
         #expect(try queue.value(of: .syncedAt) == nil)

@@ -24,7 +24,7 @@ import Testing
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {
         let base = "kafka: { bootstrap: b }\ninputs: [{ topic: t }]\npreset: four-tier\n"
         return try Configuration.load(
-            text: Array((base + text).utf8), file: "f", origin: .operatorFile, isForKafka: false)
+            text: Array((base + text).utf8), file: "f", origin: .operatorFile, usesTopics: false)
     }
 
     private func problems(_ text: String) -> [String] {
@@ -135,7 +135,7 @@ import Testing
             {"customer_id":"c2","consents":{"marketing":false},"tags":[]}
             {"end":true,"customers":2}
             """
-        let spool = Spool()
+        let spool = ExportFile()
         spool.append(Array((export + "\n").utf8))
         var sync = ProfileSync(ladders: [], topics: [], now: 1_767_268_800_000)
         (sync.policy, sync.looksUpContact) = (ContactPolicy(), true)

@@ -27,7 +27,7 @@ import Testing
 
     private func load(_ route: String, input: String = "intake: true") throws(SettingsProblems) -> Configuration {
         let text = "receive: { routes: [{ \(route) }] }\ninputs: [{ topic: t, \(input) }]"
-        return try Configuration.load(text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
+        return try Configuration.load(text: Array(text.utf8), file: "f", origin: .operatorFile, usesTopics: false)
     }
 
     private func route(_ kind: ReceiveRoute.Kind, secrets: String = secret, input: String = "intake: true") throws

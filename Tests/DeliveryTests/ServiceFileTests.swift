@@ -39,7 +39,7 @@ import Worker
               - { name: chat, kind: slack, url: { credential: c } }
             """
         configuration = try Configuration.load(
-            text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
+            text: Array(text.utf8), file: "f", origin: .operatorFile, usesTopics: false)
         mkdir("\(root)/data", 0o700)
     }
 

@@ -55,14 +55,14 @@ struct ConfigurationCheck {
         let configuration: Configuration
         do throws(SettingsProblems) {
             configuration = try Configuration.load(
-                text: bytes, file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
+                text: bytes, file: "rfmd.yaml", origin: .operatorFile, usesTopics: false)
         } catch {
             return try check(error)
         }
         try VersionCheck.checkUsable(configuration.version)
         let reloaded: Configuration
         do throws(SettingsProblems) {
-            reloaded = try Configuration.load(text: bytes, file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
+            reloaded = try Configuration.load(text: bytes, file: "rfmd.yaml", origin: .operatorFile, usesTopics: false)
         } catch { throw Finding("rejected on the second load: \(error)") }
         try Finding.require(
             reloaded.version == configuration.version, "the second load gives a different rules version")
@@ -72,7 +72,7 @@ struct ConfigurationCheck {
     static func loaded(_ rules: String) -> Configuration {
         let text = Array("kafka: { bootstrap: b }\ninputs: [{ topic: t }]\n\(rules)".utf8)
         do {
-            return try Configuration.load(text: text, file: "rfmd.yaml", origin: .operatorFile, isForKafka: false)
+            return try Configuration.load(text: text, file: "rfmd.yaml", origin: .operatorFile, usesTopics: false)
         } catch {
             preconditionFailure("the configuration is rejected: \(error)")
         }

@@ -63,7 +63,7 @@ private struct MappingCheck {
         let text = "kafka: { bootstrap: \"localhost:9092\" }\n\(money)\ninputs:\n\(input)\n"
         do throws(SettingsProblems) {
             return try Configuration.load(
-                text: Array(text.utf8), file: "fuzz", origin: .operatorFile, isForKafka: false
+                text: Array(text.utf8), file: "fuzz", origin: .operatorFile, usesTopics: false
             ).sources
         } catch {
             preconditionFailure("\(error.problems.map(\.description))")

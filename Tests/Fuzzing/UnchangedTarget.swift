@@ -49,7 +49,7 @@ package struct ShardView {
             """
         do throws(SettingsProblems) {
             return try Configuration.load(
-                text: Array(text.utf8), file: "fuzz", origin: .operatorFile, isForKafka: false)
+                text: Array(text.utf8), file: "fuzz", origin: .operatorFile, usesTopics: false)
         } catch { preconditionFailure("\(error.problems.map(\.description))") }
     }
 

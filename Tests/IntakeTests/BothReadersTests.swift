@@ -25,7 +25,7 @@ import Testing
                 \(setting)
                 """
             let configuration = try Configuration.load(
-                text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+                text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
             let version = configuration.version
             decoder = RecordDecoder(
                 version.mappings[0], money: version.money, schema: version.schema, contact: version.contact)

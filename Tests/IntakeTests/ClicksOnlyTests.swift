@@ -22,7 +22,7 @@ import Testing
             erasure: { within: 30d }
             """
         let configuration = try Configuration.load(
-            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         let mapper = RecordMapper(try #require(configuration.sources.first), owners: TestOwners())
         return (mapper.texts(record, headers: isLimited ? [("rfm-only", "clicks")] : []).events, mapper)
     }

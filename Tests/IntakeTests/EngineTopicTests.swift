@@ -32,7 +32,7 @@ import Worker
     /// customer. The last number is the customer's total spend in cents.
     static func customers(_ topic: TopicCase) throws -> [String] {
         let configuration = try Configuration.load(
-            text: Array(EngineTopicTests.text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(EngineTopicTests.text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         let engine = Engine(rules: configuration.rules, limits: configuration.version.limits, hashKey: 0)
         let applier = RecordApplier(engine: engine, version: configuration.version)
         let mapper = RecordMapper(topic.mapping, owners: TestOwners(), schemas: topic.schemas)

@@ -22,7 +22,7 @@ import Worker
 
     private func configuration(_ input: String, declaring declared: String = declarations) throws -> Configuration {
         let text = "\(declared)\npreset: none\nmoney: { currency: EUR }\ninputs: [{ topic: shop, \(input) }]"
-        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     private func mapper(_ input: String, declaring declared: String = declarations) throws -> RecordMapper {

@@ -40,7 +40,7 @@ private struct Input {
             inputs: [{ topic: shop, intake: true }]
             """
         let configuration = try Configuration.load(
-            text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         var options = IntakeOptions(
             sources: configuration.sources, group: "g", directInputs: [], maxFuture: 86_400_000,
             topics: OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v"),

@@ -104,7 +104,7 @@ struct SeveralSources {
         get throws {
             let text = "money: { currency: EUR }\n\(settings)\ninputs: [\(inputs.joined(separator: ", "))]\n"
             return try Configuration.load(
-                text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+                text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         }
     }
 

@@ -37,7 +37,7 @@ import Testing
 
     @Test func refundIsAttributedThroughAnOrderInAnotherTopic() throws {
         let configuration = try Configuration.load(
-            text: Array(ShopTests.text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+            text: Array(ShopTests.text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
         #expect(configuration.sources.map(\.tracksOwners) == [true, true, false])
         let owners = TestOwners()
         let mappers = configuration.sources.map { RecordMapper($0, owners: owners) }

@@ -252,7 +252,7 @@ extension SourceWatch {
 /// Tests which records of a tracker count as its orders, and which inputs are watched.
 @Suite struct WatchedRecordTests {
     private func configuration(_ text: String) throws(SettingsProblems) -> Configuration {
-        try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     /// Returns the problem of a tracker that has sent this batch three times.

@@ -60,7 +60,7 @@ import Testing
     private func problems(_ document: Any) throws -> [SettingsProblem] {
         let text = Array(try json(document))
         do throws(SettingsProblems) {
-            _ = try Configuration.load(text: text, file: "test", origin: .operatorFile, isForKafka: false)
+            _ = try Configuration.load(text: text, file: "test", origin: .operatorFile, usesTopics: false)
             return []
         } catch { return error.problems }
     }
@@ -193,7 +193,7 @@ import Testing
 
     @Test func theCockpitKeepsFourHundredDaysByDefault() throws {
         #expect(
-            try Configuration.load(text: [], file: "", origin: .operatorFile, isForKafka: false).settings.cockpit
+            try Configuration.load(text: [], file: "", origin: .operatorFile, usesTopics: false).settings.cockpit
                 .historyDays == 400)
     }
 }

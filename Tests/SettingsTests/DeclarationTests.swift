@@ -12,7 +12,7 @@ import Testing
 
 @Suite struct DeclarationTests {
     private func load(_ text: String) throws(SettingsProblems) -> Configuration {
-        try Configuration.load(text: Array(text.utf8), file: "f", origin: .operatorFile, isForKafka: false)
+        try Configuration.load(text: Array(text.utf8), file: "f", origin: .operatorFile, usesTopics: false)
     }
 
     private func problems(_ text: String) -> [String] {

@@ -24,7 +24,7 @@ import Testing
     private static func load(_ changed: [String: String] = [:], pasting lines: [String] = []) throws -> Configuration {
         let kept = keys.merging(changed) { $1 }.filter { key, _ in !lines.contains { $0.hasPrefix("\(key):") } }
         let text = (kept.map { "\($0): \($1)" } + lines).joined(separator: "\n")
-        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     private func edit(_ kind: Edit.Kind, _ name: String, _ text: String?) -> Edit {

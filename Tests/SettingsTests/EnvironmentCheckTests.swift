@@ -100,7 +100,7 @@ import Testing
             inputs: [{ topic: t }]
             """, to: "rfmd.yaml")
         #expect(throws: SettingsProblems.self) { try Configuration.load(path) }
-        _ = try Configuration.load(path, isForKafka: false)
+        _ = try Configuration.load(path, usesTopics: false)
     }
 
     /// Covers ISO 4217 and its amendments. Withdrawn currencies are included because they still appear in old orders.

@@ -24,7 +24,7 @@ enum CockpitCommand {
         if invocation.operands.first == "token" { return try token(invocation, role) }
         if invocation.operands.count > 2 { throw invocation.usageError("too many arguments") }
         // The subcommands use only the running cockpit's Unix socket, so they need no secrets.
-        let configuration = try invocation.configuration(isForKafka: invocation.operands.isEmpty)
+        let configuration = try invocation.configuration(usesTopics: invocation.operands.isEmpty)
         switch invocation.operands.first {
         case nil:
             invocation.warnOfLostFiles(of: .cockpit, configuration)
@@ -52,7 +52,7 @@ enum CockpitCommand {
     private static func confirm(_ noun: String, at path: String, _ invocation: Invocation) throws -> Int32 {
         let name = invocation.operands.last ?? ""
         let request = HTTPRequest(path, ["id": name], post: [])
-        _ = try CockpitClient(invocation.configuration(isForKafka: false)).send(request).successText()
+        _ = try CockpitClient(invocation.configuration(usesTopics: false)).send(request).successText()
         printOut("The \(noun) '\(name)' has access.\n")
         return ExitCode.success
     }
@@ -70,7 +70,7 @@ enum CockpitCommand {
         var request = HTTPRequest("/tokens", words.count == 2 ? ["id": words[1]] : [:])
         request.method = method
         request.parameters["role"] = role?.verb
-        let text = try CockpitClient(invocation.configuration(isForKafka: false)).send(request).successText()
+        let text = try CockpitClient(invocation.configuration(usesTopics: false)).send(request).successText()
         if action == "list" { UserCommand.printTable(["name", "role", "created"], text) }
         if action == "revoke" { printOut("The token '\(words[1])' is revoked.\n") }
         if action == "create" {

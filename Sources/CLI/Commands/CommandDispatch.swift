@@ -133,10 +133,10 @@ private func run(_ invocation: Invocation) throws -> Int32 {
 
 /// Loads a configuration. If it is invalid, prints all of its problems and returns nil.
 func loadConfiguration(
-    _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all
+    _ path: String, usesTopics: Bool = true, secrets: SecretReading = .all
 ) -> Configuration? {
     do throws(SettingsProblems) {
-        return try Configuration.load(path, isForKafka: isForKafka, secrets: secrets)
+        return try Configuration.load(path, usesTopics: usesTopics, secrets: secrets)
     } catch {
         printProblems(error)
         return nil

@@ -26,7 +26,7 @@ extension Configuration {
     /// Loads the configuration for a `CustomerQueryRunner`. The secrets are read only if no cockpit (rfmd's query
     /// server) is reachable, because the runner must then load the state from Kafka itself.
     static func forQueries(_ path: String) throws -> Configuration {
-        let withoutSecrets = try load(path, isForKafka: false)
+        let withoutSecrets = try load(path, usesTopics: false)
         if CockpitClient(withoutSecrets).isReachable { return withoutSecrets }
         if let configuration = loadConfiguration(path) { return configuration }
         if withoutSecrets.settings.address.isEmpty { printError(OptionTable.stateAdvice + "\n") }

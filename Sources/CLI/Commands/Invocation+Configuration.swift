@@ -20,15 +20,15 @@ extension Invocation {
     var lacksConfiguration: Bool { value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT }
 
     /// Loads the configuration, and ends the command if it is missing or invalid.
-    func configuration(isForKafka: Bool = true) throws -> Configuration {
+    func configuration(usesTopics: Bool = true) throws -> Configuration {
         try requireConfigurationFile()
-        return try Configuration.load(configPath, isForKafka: isForKafka)
+        return try Configuration.load(configPath, usesTopics: usesTopics)
     }
 
     /// Loads the configuration. If it is missing or invalid, prints the reason and returns nil.
-    func loadedConfiguration(isForKafka: Bool = true, secrets: SecretReading = .all) -> Configuration? {
+    func loadedConfiguration(usesTopics: Bool = true, secrets: SecretReading = .all) -> Configuration? {
         do { try requireConfigurationFile() } catch { return nil }
-        return loadConfiguration(configPath, isForKafka: isForKafka, secrets: secrets)
+        return loadConfiguration(configPath, usesTopics: usesTopics, secrets: secrets)
     }
 
     /// Adds the running group's edits to `file`, unless the command works on --state. Commands that ask the cockpit

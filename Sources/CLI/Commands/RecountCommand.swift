@@ -196,14 +196,14 @@ struct RecountCommand {
 
     /// Checks that the reduced backup can be restored, and returns the step that does it.
     private func planRestore() throws -> () throws -> Void {
-        let ports = try KafkaRestorePorts(configuration)
+        let ports = try LiveRestorePorts(configuration)
         var options = ports.options
         options.isRecount = true
-        let plan = { try Restore(options, $0 as KafkaRestorePorts, open: { try BackupReader(path: keptPath) }) }
+        let plan = { try Restore(options, $0 as LiveRestorePorts, open: { try BackupReader(path: keptPath) }) }
         try ports.checkTopics(plan(ports).plan)
         return {
             // These clients have never seen the deleted topics.
-            let ports = try KafkaRestorePorts(configuration)
+            let ports = try LiveRestorePorts(configuration)
             try ports.run(plan(ports))
         }
     }

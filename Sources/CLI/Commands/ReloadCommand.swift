@@ -23,7 +23,7 @@ enum ReloadCommand {
         }
         // A running sender reports its orphaned queues itself.
         if invocation.operands.isEmpty && !processes.contains(where: { role(of: $0) == .sender }) {
-            (try? Configuration.load(invocation.configPath, isForKafka: false))?.printOrphanWarnings()
+            (try? Configuration.load(invocation.configPath, usesTopics: false))?.printOrphanWarnings()
         }
         let process = processes[0]
         if role(of: process) == .receiver { return }
@@ -63,7 +63,7 @@ enum ReloadCommand {
         let processes = RunningService.all(.daemon, reading: path).map(\.process)
         let all = processes + [.sender, .receiver].flatMap { RunningService.all($0, reading: path) }.map(\.process)
         guard !all.isEmpty else {
-            let settings = try? Configuration.load(path, isForKafka: false).settings
+            let settings = try? Configuration.load(path, usesTopics: false).settings
             let unit = invocation.installation(settings).isServe ? ServeUnit.name : "rfmd"
             let exit = invocation.failure(
                 "found no daemon on this machine running with \(path). If another user runs it, reload it as that user "

@@ -63,7 +63,7 @@ extension Configuration {
     package static var adaptive: Configuration {
         guard
             let configuration = try? load(
-                text: Array("preset: adaptive".utf8), file: "", origin: .operatorFile, isForKafka: false)
+                text: Array("preset: adaptive".utf8), file: "", origin: .operatorFile, usesTopics: false)
         else {
             preconditionFailure("the built-in configuration is invalid")
         }

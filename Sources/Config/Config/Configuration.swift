@@ -33,15 +33,15 @@ package struct Configuration: Sendable {
     package var emitFrom: Int64?
 
     /// Loads and validates the operator's file at `path`. Commands that use neither brokers nor snapshots pass false for
-    /// `isForKafka`, which skips reading secrets and checking the broker and snapshot settings. The file may then omit
+    /// `usesTopics`, which skips reading secrets and checking the broker and snapshot settings. The file may then omit
     /// `kafka` and `inputs`. `adjust` runs before validation and can fill in settings that the file omits.
     package static func load(
-        _ path: String, isForKafka: Bool = true, secrets: SecretReading = .all,
+        _ path: String, usesTopics: Bool = true, secrets: SecretReading = .all,
         adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(SettingsProblems) -> Configuration {
         let text = try SettingsLoader.contents(of: path)
         return try load(
-            text: text, file: path, origin: .operatorFile, isForKafka: isForKafka, secrets: secrets, adjusting: adjust)
+            text: text, file: path, origin: .operatorFile, usesTopics: usesTopics, secrets: secrets, adjusting: adjust)
     }
 
     package static func load(text: String, file: String, origin: TextOrigin) throws(SettingsProblems) -> Configuration {
@@ -50,22 +50,22 @@ package struct Configuration: Sendable {
 
     /// `origin` deliberately has no default, so that every caller has to say whose text this is.
     package static func load(
-        text: [UInt8], file: String, origin: TextOrigin, isForKafka: Bool = true, secrets: SecretReading = .all,
+        text: [UInt8], file: String, origin: TextOrigin, usesTopics: Bool = true, secrets: SecretReading = .all,
         adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws(SettingsProblems) -> Configuration {
         var configuration: Configuration?
         // The checks for Kafka look at files and create a client, which only the operator may cause.
-        let isForKafka = isForKafka && origin == .operatorFile
-        let secrets = isForKafka ? secrets : .none
-        _ = try SettingsLoader.load(text: text, file: file, origin: origin, secrets: secrets, needsKafka: isForKafka) {
-            configuration = Configuration(adjust($0), $1, isForKafka: isForKafka)
+        let usesTopics = usesTopics && origin == .operatorFile
+        let secrets = usesTopics ? secrets : .none
+        _ = try SettingsLoader.load(text: text, file: file, origin: origin, secrets: secrets, needsKafka: usesTopics) {
+            configuration = Configuration(adjust($0), $1, usesTopics: usesTopics)
         }
         guard let configuration else { preconditionFailure("loading produced neither a configuration nor a problem") }
         return configuration
     }
 
     /// Returns nil if there is any problem, whether it is found here or was reported earlier.
-    private init?(_ settings: Settings, _ problems: Problems, isForKafka: Bool) {
+    private init?(_ settings: Settings, _ problems: Problems, usesTopics: Bool) {
         let validator = ConfigurationValidator(problems: problems)
         let zone = validator.zone(settings.time.zone)
         let money = validator.money(settings.money)
@@ -96,7 +96,7 @@ package struct Configuration: Sendable {
         if let requests = Configuration.requestsSource(settings, money, zone, problems) { sources.append(requests) }
         sources = Configuration.connectShops(sources, settings, problems)
         sources = Configuration.connectSales(sources, settings, problems)
-        if isForKafka {
+        if usesTopics {
             let environment = EnvironmentCheck(problems: problems)
             environment.properties(settings.kafka)
             if let registry = settings.schemaRegistry { environment.checkRegistry(registry) }

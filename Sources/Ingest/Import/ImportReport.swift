@@ -3,14 +3,14 @@
 import Model
 
 extension Importer {
-    package var report: String { overview(isForKafka: true) + examplesSection.sanitised }
+    package var report: String { overview(usesTopics: true) + examplesSection.sanitised }
 
     /// The report without the example event, and without advice about sending events to Kafka.
-    package var summary: String { overview(isForKafka: false) }
+    package var summary: String { overview(usesTopics: false) }
 
-    private func overview(isForKafka: Bool) -> String {
+    private func overview(usesTopics: Bool) -> String {
         var text = ""
-        for index in tables.indices { text += describe(tables[index], isForKafka: isForKafka) + "\n" }
+        for index in tables.indices { text += describe(tables[index], usesTopics: usesTopics) + "\n" }
         text += customerColumnsSection
         if tables.isEmpty { return (text + portraitsSection).sanitised }
         text +=
@@ -159,7 +159,7 @@ extension Importer {
         }
     }
 
-    private func describe(_ parsed: ParsedTable, isForKafka: Bool) -> String {
+    private func describe(_ parsed: ParsedTable, usesTopics: Bool) -> String {
         let (table, described) = (parsed.table, columnLines(parsed))
         var lines = described.map {
             (role: $0.role, column: $0.column.map { table.columns[$0].text } ?? "none", reason: $0.reason)
@@ -169,7 +169,7 @@ extension Importer {
             ? ", as of \(CivilTime.text(parsed.exportTime + parsed.utcOffset).prefix(16).replacing("T", with: " "))"
             : ""
         let header = table.headerRow == 1 ? "" : ", header in row \(table.headerRow)"
-        if isForKafka && parsed.columns.refundTable == nil && !parsed.isExportTimeKnown && parsed.reportsRefunds {
+        if usesTopics && parsed.columns.refundTable == nil && !parsed.isExportTimeKnown && parsed.reportsRefunds {
             lines.append(
                 (
                     "exported", "time unknown",

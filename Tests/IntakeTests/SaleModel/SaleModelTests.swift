@@ -77,7 +77,7 @@ import Worker
               - { topic: stripe, format: stripe, overlap: \(overlap ?? (platform == .shopify ? "likely" : "proven")) }
               - { topic: web, format: segment }
             """
-        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, isForKafka: false)
+        return try Configuration.load(text: Array(text.utf8), file: "test", origin: .operatorFile, usesTopics: false)
     }
 
     // MARK: Running a shop

@@ -56,7 +56,7 @@ final class ConfigurationChange {
         flock(open(NewConfigurationFile.split(path).folder, O_RDONLY | O_CLOEXEC), LOCK_EX)
         original = try SettingsLoader.contents(of: invocation.configPath)
         before = try Configuration.load(
-            text: original, file: invocation.configPath, origin: .operatorFile, isForKafka: false)
+            text: original, file: invocation.configPath, origin: .operatorFile, usesTopics: false)
         editor = YAMLEditor(original)
         inputs = editor.count(at: ["inputs"]) == 0 ? [] : before.settings.inputs
         var status = stat()
@@ -229,7 +229,7 @@ final class ConfigurationChange {
         // The problems of this text are not shown, because they could quote a secret.
         guard newSecrets.allSatisfy({ $0.value.utf8.count < Limits.secretBytes }),
             let trial = try? Configuration.load(
-                text: edited.bytes, file: invocation.configPath, origin: .operatorFile, isForKafka: false)
+                text: edited.bytes, file: invocation.configPath, origin: .operatorFile, usesTopics: false)
         else { throw invocation.failure("nothing was changed: a secret must be one short line of plain text") }
         let own = problems(trial).filter { !$0.isUnavailable && $0.problem.key.hasPrefix(entry) }.map(\.problem)
         if own.isEmpty { return trial }

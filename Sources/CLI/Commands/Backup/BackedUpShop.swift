@@ -35,7 +35,7 @@ struct BackedUpShop {
 
     /// The rules are the backup's. `--config` only supplies the cockpit's settings.
     init(_ path: String, _ invocation: Invocation, needsHistory: Bool) throws {
-        let configuration = try invocation.value("config").map { try Configuration.load($0, isForKafka: false) }
+        let configuration = try invocation.value("config").map { try Configuration.load($0, usesTopics: false) }
         self.configuration = configuration
         var (history, marks, campaigns): (HistoryStore?, FollowUpStore?, CampaignRecorder?)
         var segments: SegmentStore?

@@ -35,7 +35,7 @@ enum BackupCommand {
             if file == "-" && isatty(STDOUT_FILENO) == 1 {
                 throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
             }
-            configuration = try invocation.configuration(isForKafka: snapshots == nil)
+            configuration = try invocation.configuration(usesTopics: snapshots == nil)
             saved = try replace(file) { path in
                 if let snapshots {
                     let found = try SnapshotFolders(configuration.settings).require(in: snapshots)
@@ -47,7 +47,7 @@ enum BackupCommand {
             if saved.manifest.omissions.isEmpty { BackupFolder(configuration.settings).noteBackupElsewhere() }
         } else {
             try invocation.requireConfigurationFile()
-            let settings = try Configuration.load(invocation.configPath, isForKafka: false).settings
+            let settings = try Configuration.load(invocation.configPath, usesTopics: false).settings
             let (folder, now) = (BackupFolder(settings), TrustedClock().now())
             // The daemon deletes these too, but it may not have run since the snapshots were set aside.
             for warning in SnapshotFolders(settings).deleteExpired(now: now) { printError("rfmd backup: \(warning)\n") }

@@ -60,7 +60,7 @@ struct RecountSaving {
             if inputs.hasState { warn("the state cannot be read: \(failureText(error))") }
             return nil
         }
-        let (edited, ports) = (try configuration.withEdits(), try KafkaRestorePorts(configuration))
+        let (edited, ports) = (try configuration.withEdits(), try LiveRestorePorts(configuration))
         let live = try LiveTopics(configuration)
         defer { live.close() }
         let fit = try VersionsTopic(edited)?.read().fits.inForce(for: edited.compiled)?.fit

@@ -20,8 +20,8 @@ enum RestoreCommand {
             if let time { return time }
             throw invocation.usageError("--from must be earliest, latest, or a time such as 2026-03-01T08:00:00Z")
         }
-        func connect(_ configuration: Configuration) throws -> KafkaRestorePorts {
-            try configuration.brokers(instance: "restore").ask(KafkaRestorePorts(configuration))
+        func connect(_ configuration: Configuration) throws -> LiveRestorePorts {
+            try configuration.brokers(instance: "restore").ask(LiveRestorePorts(configuration))
         }
         let snapshots = try RestoreSource.Snapshots(invocation)
         let configuration = try invocation.configuration()
@@ -154,7 +154,7 @@ enum RestoreCommand {
 
     /// Supersedes the dead letters of the gap, and puts back the files of the cockpit and the sender.
     private static func finish(
-        _ restore: Restore, _ files: ServiceFileRestore, _ ports: KafkaRestorePorts, isMove: Bool
+        _ restore: Restore, _ files: ServiceFileRestore, _ ports: LiveRestorePorts, isMove: Bool
     ) throws {
         let (outputs, configuration) = (ports.configuration.outputs, ports.configuration)
         var reread = restore.plan.offsets

@@ -13,7 +13,7 @@ struct RestorePlanText {
     let restore: Restore
     let source: RestoreSource
     let files: ServiceFileRestore
-    let ports: KafkaRestorePorts
+    let ports: LiveRestorePorts
     /// Whether all tokens and users keep their access without being confirmed one by one.
     let keepsAccess: Bool
 

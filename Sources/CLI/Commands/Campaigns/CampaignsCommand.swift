@@ -69,7 +69,7 @@ struct CampaignsCommand {
 
     // MARK: With a cockpit
 
-    private func configuration() throws -> Configuration { try invocation.configuration(isForKafka: false) }
+    private func configuration() throws -> Configuration { try invocation.configuration(usesTopics: false) }
 
     private func send(_ request: HTTPRequest, _ configuration: Configuration) throws(TextFailure) -> [UInt8] {
         let response = try CockpitClient(configuration).send(request)

@@ -31,7 +31,7 @@ struct DeliverCommand {
             invocation.warnOfLostFiles(of: .sender, configuration)
             return sender.run(configuration)
         }
-        var configuration = try invocation.configuration(isForKafka: false)
+        var configuration = try invocation.configuration(usesTopics: false)
         if ["test", "sync"].contains(subcommand) { configuration = invocation.addingEdits(to: configuration) }
         let command = DeliverCommand(invocation: invocation, configuration: configuration)
         let named = configuration.settings.destinations.first { $0.name.value == invocation.operands.dropFirst().first }

@@ -99,11 +99,11 @@ struct ExploredFiles {
         _ invocation: Invocation, linksIDs: Bool = false, adjusting adjust: (Settings) -> Settings = { $0 }
     ) throws -> Configuration {
         if let path = invocation.value("config") {
-            return try Configuration.load(path, isForKafka: false, adjusting: adjust)
+            return try Configuration.load(path, usesTopics: false, adjusting: adjust)
         }
         let text = "preset: adaptive\n" + (linksIDs ? "identity: {}\n" : "")
         return try Configuration.load(
-            text: Array(text.utf8), file: "the built-in configuration", origin: .operatorFile, isForKafka: false,
+            text: Array(text.utf8), file: "the built-in configuration", origin: .operatorFile, usesTopics: false,
             adjusting: adjust)
     }
 

@@ -40,7 +40,7 @@ struct FitPublishing {
         try invocation.requireConfigurationFile()
         // Load the configuration without secrets for this check, so that the systemd timer needs secrets only if the
         // rules use a fit or can be edited.
-        var configuration = try Configuration.load(path, isForKafka: false)
+        var configuration = try Configuration.load(path, usesTopics: false)
         if action == "list" || configuration.rules.needsFit || configuration.settings.cockpit.allowsEditing {
             let file = try Configuration.load(path)
             configuration = try action == "list" ? file.withEdits() : rulesToFit(file)

@@ -11,7 +11,7 @@ extension Invocation {
     /// Returns the configuration for reading event files. If --config is not given and the default file does not exist,
     /// returns a built-in configuration that reads rfmd's native event format and uses the preset `adaptive`.
     func configurationForFiles() throws -> Configuration {
-        lacksConfiguration ? .adaptive : try Configuration.load(configPath, isForKafka: false)
+        lacksConfiguration ? .adaptive : try Configuration.load(configPath, usesTopics: false)
     }
 
     /// Returns the files to replay, after checking that they are readable.
@@ -35,7 +35,7 @@ extension Invocation {
             let live = try Configuration.forQueries(configPath)
             return (CustomerQueryRunner(live), live)
         }
-        let configuration = try value("config").map { try Configuration.load($0, isForKafka: false) }
+        let configuration = try value("config").map { try Configuration.load($0, usesTopics: false) }
         return (try runner(forState: state), configuration)
     }
 

@@ -43,7 +43,7 @@ enum ImportCommand {
         var configuration: Configuration?
         let path = invocation.value("config") ?? OptionTable.defaultConfig
         if invocation.value("config") != nil || access(path, R_OK) == 0 {
-            configuration = try Configuration.load(path, isForKafka: needsBrokers)
+            configuration = try Configuration.load(path, usesTopics: needsBrokers)
             if needsBrokers { configuration = try configuration?.withEdits() }
         }
         if invocation.flags.contains("link"), let configuration, configuration.identity == nil {

@@ -39,7 +39,7 @@ struct FormatTrial {
                 """
             do throws(SettingsProblems) {
                 return try Configuration.load(
-                    text: Array(text.utf8), file: "format \(format)", origin: .operatorFile, isForKafka: false)
+                    text: Array(text.utf8), file: "format \(format)", origin: .operatorFile, usesTopics: false)
             } catch { throw TextFailure(text: error.text) }
         }
     }

@@ -89,7 +89,7 @@ enum InitCommand {
         ]
         do throws(SettingsProblems) {
             return try Configuration.load(
-                text: Array(draft.text.utf8), file: "", origin: .operatorFile, isForKafka: false)
+                text: Array(draft.text.utf8), file: "", origin: .operatorFile, usesTopics: false)
         } catch {
             let lines = error.problems.map { problem in
                 ShellText.escaped((options[problem.key].map { "\($0): " } ?? "") + problem.message)

@@ -60,8 +60,8 @@ final class CustomerQueryRunner {
     }
 
     /// Collects an export in a temporary file, for commands that must not act on a part of it.
-    func download(_ request: HTTPRequest) throws(TextFailure) -> Spool {
-        let spool = Spool()
+    func download(_ request: HTTPRequest) throws(TextFailure) -> ExportFile {
+        let spool = ExportFile()
         _ = try send(request, to: { spool.append($0) }).successText()
         return spool
     }

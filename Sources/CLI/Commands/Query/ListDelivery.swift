@@ -10,7 +10,7 @@ import TextIO
 
 struct ListDelivery {
     let list: ListSettings
-    let table: Spool
+    let table: ExportFile
     let customers: Int
 
     /// Delivers the list and returns its destinations.

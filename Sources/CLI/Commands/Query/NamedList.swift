@@ -54,7 +54,7 @@ struct NamedList {
     }
 
     /// Counts the rows of a CSV file. A line break inside a quoted field, such as a customer id, does not end a row.
-    private static func rows(of table: Spool) throws(TextFailure) -> Int {
+    private static func rows(of table: ExportFile) throws(TextFailure) -> Int {
         var (rows, isQuoted) = (0, false)
         try table.forEachBlock { block in
             for byte in block {

@@ -48,7 +48,7 @@ enum QueryCommand {
         parameters["as"] = "text"
         var listToDeliver: NamedList?
         if invocation.value("list") != nil || invocation.flags.contains("deliver") {
-            let configuration = try invocation.configuration(isForKafka: false)
+            let configuration = try invocation.configuration(usesTopics: false)
             let list = try NamedList(invocation, configuration)
             list.fill(&parameters)
             if invocation.flags.contains("deliver") { listToDeliver = list }
@@ -146,7 +146,7 @@ enum QueryCommand {
 
     static func whatIf(_ invocation: Invocation) throws -> Int32 {
         // The new configuration may refer to files next to it, so load it here and send the compiled rules version.
-        let candidate = invocation.addingEdits(to: try Configuration.load(invocation.operands[0], isForKafka: false))
+        let candidate = invocation.addingEdits(to: try Configuration.load(invocation.operands[0], usesTopics: false))
         let runner = try self.makeRunner(invocation)
         let isJSON = invocation.flags.contains("json")
         let code = send(invocation, to: runner) { () throws(TextFailure) -> Int32 in

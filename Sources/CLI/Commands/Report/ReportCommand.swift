@@ -82,7 +82,7 @@ struct ReportCommand {
     /// Fetches the report from the running cockpit. There is no fallback to the daemon's state, because only the
     /// cockpit has the history and the campaigns.
     private func fromCockpit() throws -> (CockpitClient.Response, ReportSettings) {
-        let configuration = try invocation.configuration(isForKafka: false)
+        let configuration = try invocation.configuration(usesTopics: false)
         let request = try request(configuration.settings.cockpit.report)
         let response = try CockpitClient(configuration).send(request)
         return (response, configuration.settings.cockpit.report)

@@ -19,7 +19,7 @@ struct StatusCommand {
 
     static func run(_ invocation: Invocation) throws {
         // A user who only checks the status does not need permission to read the Kafka password.
-        let configuration = try invocation.configuration(isForKafka: false)
+        let configuration = try invocation.configuration(usesTopics: false)
         let note = RefusalNote(configuration.settings).text
         // A daemon that systemd keeps restarting responds for a moment, and then refuses again.
         defer { printError(note ?? "") }

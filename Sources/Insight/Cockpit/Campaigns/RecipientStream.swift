@@ -21,7 +21,7 @@ final class RecipientStream: @unchecked Sendable {
     private let format: RowFormat
     private let identity: IdentityPolicy?
     /// The recipients' ids, one per block. They are all read up front, because a merge reorders them in the store.
-    private let ids = Spool()
+    private let ids = ExportFile()
     private var nextIndex = 0
     /// The ids and the digests of the inboxes that the file already has.
     private let sent: Database

@@ -16,7 +16,7 @@ package final class ExportQueue: Sendable {
 
     package static let chunkSize = 10_000
     let order: Order
-    private let spool = Spool()
+    private let spool = ExportFile()
     /// The shard of each block of ids, and the rules version that selected them.
     private let origins = Mutex<[(shard: Int32, version: Digest, block: Int)]>([])
 

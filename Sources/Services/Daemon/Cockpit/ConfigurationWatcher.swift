@@ -14,7 +14,7 @@ struct ConfigurationWatcher {
     /// which case the daemon rejects it too.
     mutating func change() -> Configuration? {
         guard let current = Self.revision(of: path), exchange(&revision, with: current) != current else { return nil }
-        return try? Configuration.load(path, isForKafka: false)
+        return try? Configuration.load(path, usesTopics: false)
     }
 
     /// Returns a file's inode, size and change time. Unlike the modification time, `cp -p` cannot keep the change time.

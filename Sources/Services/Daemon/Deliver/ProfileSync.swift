@@ -35,7 +35,7 @@ package struct ProfileSync {
     /// Queues the profiles, and returns how many were queued and skipped. `export` starts with an offsets line and ends
     /// with an end marker line. The caller must pause reading from Kafka into the queue before starting the export, and
     /// keep it paused during this call.
-    package func add(_ export: Spool, to queue: DeliveryQueue) throws(TextFailure) -> (queued: Int, skipped: Int) {
+    package func add(_ export: ExportFile, to queue: DeliveryQueue) throws(TextFailure) -> (queued: Int, skipped: Int) {
         var offsets: [TopicPartition: Int64]?
         var last = (number: 0, line: ArraySlice<UInt8>())
         try forEachLine(of: export) { number, line in
@@ -72,7 +72,7 @@ package struct ProfileSync {
         return (queued, customers - queued)
     }
 
-    private func forEachLine(of export: Spool, _ body: (Int, ArraySlice<UInt8>) throws(TextFailure) -> Void)
+    private func forEachLine(of export: ExportFile, _ body: (Int, ArraySlice<UInt8>) throws(TextFailure) -> Void)
         throws(TextFailure)
     {
         var (number, rest) = (0, [UInt8]())

@@ -211,7 +211,7 @@ package final class ServeProcess {
     /// The daemon comes first, so that no other service applies a file that it rejects.
     private func reload(for request: ReloadRequest) {
         let next: Configuration
-        do throws(SettingsProblems) { next = try Configuration.load(path, isForKafka: false) } catch {
+        do throws(SettingsProblems) { next = try Configuration.load(path, usesTopics: false) } catch {
             // A running daemon logs and counts the rejection.
             return daemon.isRunning ? daemon.reload(request) : request.carryOut(host.logger) { throw error }
         }

@@ -7,10 +7,10 @@ import Model
 import TextIO
 import Worker
 
-extension KafkaRestorePorts {
+extension LiveRestorePorts {
     /// Call this after `supersedeDeadLetters`. Its marker would otherwise cover the copies, whose offsets are those of
     /// the former inputs and cannot be compared with the new ones.
-    func moveDeadLetters(from former: KafkaRestorePorts, _ restore: Restore) throws {
+    func moveDeadLetters(from former: LiveRestorePorts, _ restore: Restore) throws {
         let (old, topic, backup) = (former.configuration, configuration.outputs.deadLetters, restore.plan.backup)
         if former.id == id && old.outputs.deadLetters == topic { return }
         var read = backup.sources.mapValues { $0.map(\.offset) }

@@ -1,7 +1,7 @@
 // Keeps blocks of bytes in an unnamed temporary file, for exports that may be too large for memory.
 import Synchronization
 
-package final class Spool: Sendable {
+package final class ExportFile: Sendable {
     private let state = Mutex<(database: Database?, failure: DatabaseFailure?)>((nil, nil))
     private let isSorted = Atomic(false)
     private static let table = "blocks (key, id, bytes)"
@@ -43,7 +43,7 @@ package final class Spool: Sendable {
         try state.withLock { state throws(DatabaseFailure) in
             if let failure = state.failure { throw failure }
             do throws(DatabaseFailure) {
-                let database = if let open = state.database { open } else { try Database(temporary: Spool.table) }
+                let database = if let open = state.database { open } else { try Database(temporary: ExportFile.table) }
                 state.database = database
                 return try body(database)
             } catch {

@@ -2,7 +2,7 @@
 import History
 import Model
 
-extension Spool {
+extension ExportFile {
     package func forEachBlock(_ body: ([UInt8]) throws(TextFailure) -> Void) throws(TextFailure) {
         for index in 0... {
             let bytes: [UInt8]?

@@ -12,7 +12,7 @@ import SnapshotStore
 import TextIO
 import Worker
 
-final class KafkaRestorePorts: RestoreCluster, RestorePorts {
+final class LiveRestorePorts: RestoreCluster, RestorePorts {
     let id: String
     let clock = TrustedClock()
     let deletion: StateDeletion
