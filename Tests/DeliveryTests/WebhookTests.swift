@@ -23,9 +23,9 @@ import Testing
     }
 
     @Test func keyIsTheDecodedSecret() {
-        #expect(Webhook.key(of: Secret("whsec_ICEiIyQlJicoKSorLC0uLzAxMjM0NTY3")) == Array(32..<56))
-        #expect(Webhook.key(of: Secret("whsec_AAEC")) == nil)
-        #expect(Webhook.key(of: Secret("whsec_this is not base64, although it is long")) == nil)
+        #expect(Signing.standardKey(of: Secret("whsec_ICEiIyQlJicoKSorLC0uLzAxMjM0NTY3")) == Array(32..<56))
+        #expect(Signing.standardKey(of: Secret("whsec_AAEC")) == nil)
+        #expect(Signing.standardKey(of: Secret("whsec_this is not base64, although it is long")) == nil)
     }
 
     @Test func eachHTTPStatusHasItsVerdict() {

@@ -19,7 +19,7 @@ struct StatePaths {
     /// Returns nil for the systemd service's folder, where the default paths apply.
     init?(folder: String, name: String) {
         let prefix = folder.hasSuffix("/") ? folder : folder + "/"
-        if prefix.hasPrefix(NewConfigurationFile.split(OptionTable.defaultConfig).folder) { return nil }
+        if prefix.hasPrefix(UnitDefaults.configFolder) { return nil }
         stem = StatePaths.stem(folder: folder, name: name)
         // The state folders are all directly in `folder`, because the cockpit (rfmd's web UI) does not create parent
         // folders.

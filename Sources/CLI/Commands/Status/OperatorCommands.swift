@@ -17,11 +17,11 @@ struct OperatorCommands: Sendable {
     /// Whether `rfmd serve` runs the services. It keeps running when its daemon refuses to.
     var isServe = false
 
-    private static let otherUnits = ["rfmd-cockpit", "rfmd-deliver"]
+    static let otherUnits = ["rfmd-cockpit", "rfmd-deliver"]
 
     /// The unit that runs the daemon.
-    private var unit: String { isServe ? ServeUnit.name : "rfmd" }
-    private var environmentFile: String { "/etc/default/\(unit)" }
+    var unit: String { isServe ? ServeUnit.name : "rfmd" }
+    var environmentFile: String { "/etc/default/\(unit)" }
 
     /// What the user must do before they paste a repair, as a sentence with a trailing space. It may be empty.
     var precondition: String { isServe && units == nil ? "First stop 'rfmd serve'. " : "" }
@@ -48,25 +48,9 @@ struct OperatorCommands: Sendable {
     }
 }
 
-extension OperatorCommands {
-    fileprivate static var thisProgram: String {
-        let name = CommandLine.arguments.first ?? "rfmd"
-        return ShellText.word(name.contains("/") ? absolutePath(name) : name)
-    }
-
-    init(_ invocation: Invocation, _ settings: Settings) {
-        let installation = invocation.installation(settings)
-        (program, isServe) = (Self.thisProgram, installation.isServe)
-        // `rfmd serve` has a default file of its own.
-        let isDefault = invocation.configPath == OptionTable.defaultConfig && !isServe
-        configPath = isDefault ? nil : invocation.absoluteConfigPath
-        if installation.unit == nil { return }
-        let enabled = Files.names(inFolder: "/etc/systemd/system/multi-user.target.wants") ?? []
-        useService(
-            units: [unit] + Self.otherUnits.filter { !isServe && enabled.contains("\($0).service") },
-            hasCredentials: getenv("CREDENTIALS_DIRECTORY") != nil,
-            hasEnvironmentFile: access(environmentFile, F_OK) == 0)
-    }
+/// Symbolic links stay, because their targets may change before a suggested command is run.
+private func absolutePath(_ path: String) -> String {
+    path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)"
 
     /// Gives the commands the secrets that the service has.
     mutating func useService(units: [String], hasCredentials: Bool, hasEnvironmentFile: Bool) {
@@ -78,32 +62,5 @@ extension OperatorCommands {
             program =
                 "systemd-run --quiet --pty --wait --collect --same-dir -p EnvironmentFile=\(environmentFile) \(program)"
         }
-    }
-}
-
-/// Symbolic links stay, because their targets may change before a suggested command is run.
-private func absolutePath(_ path: String) -> String {
-    path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)"
-}
-
-extension Invocation {
-    var absoluteConfigPath: String { absolutePath(configPath) }
-
-    /// The commands that the page suggests under `rfmd serve`.
-    func serverCommands(_ configuration: Configuration) -> ServerCommands {
-        let commands = OperatorCommands(program: OperatorCommands.thisProgram, configPath: absoluteConfigPath)
-        let (isUnit, status) = (installation(configuration.settings) == .serveUnit, commands.rfmd(["status"]))
-        let input = configuration.settings.inputs.first { $0.format == .native }?.topic.value
-        return ServerCommands(
-            program: commands.program, options: " --config \(ShellText.word(absoluteConfigPath))",
-            status: isUnit ? "systemctl status \(ServeUnit.name)" : status,
-            log: isUnit ? "journalctl -u \(ServeUnit.name) -n 50" : status, reload: commands.rfmd(["reload"]),
-            input: input.map(ShellText.word))
-    }
-
-    /// Call this before the service opens its files.
-    func warnOfLostFiles(of service: ServiceFile.Service, _ configuration: Configuration) {
-        let commands = OperatorCommands(self, configuration.settings)
-        service.warnOfLostFiles(configuration.settings, repair: commands.whileStopped([commands.rfmd(["restore"])]))
     }
 }

@@ -1,4 +1,4 @@
-// Decides how the services of a configuration are run, so that a suggested command starts or stops the right thing.
+// The ways in which the services can be run, and the paths that the systemd units use.
 import Daemon
 import Glibc
 import Options
@@ -30,6 +30,8 @@ enum ServeUnit {
 /// The file from which the separate units and the timers take `RFMD_CONFIG`.
 enum UnitDefaults {
     static let path = "/etc/default/rfmd"
+    /// The folder of the configuration that those units use unless the file names another.
+    static let configFolder = "/etc/rfmd/"
 
     static var configPath: String? { Files.contents(of: path).flatMap(configPath(in:)) }
 
@@ -38,85 +40,5 @@ enum UnitDefaults {
         let assignment = /\s*RFMD_CONFIG\s*=\s*["']?(\/.*?)["']?\s*/
         return text.split(whereSeparator: \.isNewline).compactMap { $0.wholeMatch(of: assignment) }.last
             .map { String($0.1) }
-    }
-}
-
-extension Invocation {
-    /// `settings` is nil if the configuration cannot be loaded.
-    func installation(_ settings: Settings?) -> Installation {
-        let isServingByHand = command == "serve" && !ProcessSetup.isSystemdService
-        if isForServeUnit && !isServingByHand { return .serveUnit }
-        // The separate services also work on the embedded log, for those who choose them.
-        let isServe = command == "serve" || settings?.data != nil && !startsService
-        return isServe ? .serve : isForService ? .units : .processes
-    }
-
-    /// Whether the machine runs systemd, and the configuration is that of rfmd-serve.service.
-    var isForServeUnit: Bool {
-        Self.hasSystemd && (configPath == ServeUnit.configPath || isSameFile(configPath, ServeUnit.configPath))
-    }
-
-    /// Whether the machine runs systemd, and the configuration is that of rfmd.service, which sets `RFMD_CONFIG`.
-    private var isForService: Bool {
-        let servicePath =
-            getenv("RFMD_CONFIG").map { String(cString: $0) } ?? UnitDefaults.configPath ?? OptionTable.defaultConfig
-        return configPath == servicePath && Self.hasSystemd
-    }
-
-    private static var hasSystemd: Bool { access("/run/systemd/system", F_OK) == 0 }
-
-    /// Whether this command runs a service that keeps files.
-    private var startsService: Bool {
-        ["serve", "run"].contains(command) || ["cockpit", "deliver"].contains(command) && operands.isEmpty
-    }
-
-    /// Whether a daemon on this machine runs with this configuration.
-    var isDaemonRunning: Bool { !RunningService.all(.daemon, reading: configPath).isEmpty }
-
-    /// The command that starts the daemon. `verb` is the one for systemctl.
-    func startCommand(_ settings: Settings?, verb: String = "start") -> String {
-        let installation = installation(settings)
-        if let unit = installation.unit { return "systemctl \(verb) \(unit)" }
-        // The default file of `rfmd serve` is not that of the other commands.
-        return installation.isServe
-            ? suggestedCommand(["serve", "--config", configPath], keeping: []) : suggestedCommand(["run"])
-    }
-
-    func startStep(_ settings: Settings) -> NextStep {
-        NextStep(installation(settings).isServe ? "start rfmd" : "start the daemon", startCommand(settings))
-    }
-
-    /// Other commands give the few files that they create to the folder's owner. A service keeps creating files.
-    func refuseServiceAsRoot() throws {
-        var folder = stat()
-        guard geteuid() == 0, startsService, isForServeUnit, stat(ServeUnit.folder, &folder) == 0, folder.st_uid != 0
-        else { return }
-        let exit = failure("as root, this would leave files in \(ServeUnit.folder) that its service cannot use")
-        NextStep("start the service", "systemctl start \(ServeUnit.name)").show()
-        if !operands.isEmpty {
-            NextStep("import the files", suggestedCommand(["import", "--send", "--fit"], operands: operands)).show()
-        }
-        throw exit
-    }
-
-    /// Says how to reach the shop that a command without --config was probably meant for. The package installs an
-    /// example as the default configuration, so the mistake is not evident.
-    func otherShopAdvice(unitsConfig: String? = UnitDefaults.configPath) -> String? {
-        let spec = OptionTable.commands.first { $0.name == command }
-        let namesItsSubject =
-            ["validate", "reload"].contains(command) && !operands.isEmpty
-            || command == "backup" && givenOptions.contains("verify")
-        guard spec?.options.contains(where: { $0.name == "config" }) == true, value("config") == nil,
-            !["serve", "explore"].contains(command), !namesItsSubject
-        else { return nil }
-        let local = OptionTable.defaultServeConfig
-        if !isSameFile(local, configPath), Files.contents(of: local)?.contains(/(?m)^data:/) == true {
-            return "For the shop in this folder, add --config \(local)"
-        }
-        if let unitsConfig, unitsConfig != configPath, !isSameFile(unitsConfig, configPath) {
-            return "For the shop that \(UnitDefaults.path) names, add --config \(ShellText.word(unitsConfig))"
-        }
-        guard !isForServeUnit, access(ServeUnit.folder, F_OK) == 0 else { return nil }
-        return "For the shop of \(ServeUnit.name).service, add --config \(ServeUnit.configPath)"
     }
 }

@@ -79,7 +79,7 @@ struct KafkaRequirements {
         add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [kafka.intakeGroup] : []))
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")
         commands += KafkaRequirements.wrapped(["acls", "--operation DescribeConfigs", "--cluster", "  # optional"])
-        var recorded = HistorySetup.eventTopics(configuration) + [outputs.deadLetters]
+        var recorded = configuration.historyTopics + [outputs.deadLetters]
         if topics.optionalOutputs.contains(.trials) { recorded.append(outputs.trials) }
         if configuration.settings.cockpit.allowsEditing { recorded.append(outputs.actions) }
         commands.append("# rfmd cockpit reads the events and dead letters that it records")

@@ -1,8 +1,18 @@
 // The hashes used to sign and verify requests.
 import CCrypto
+import Codec
 
-enum Signing {
+package enum Signing {
     private enum Algorithm { case sha1, sha256 }
+
+    /// Extracts the key from a secret of the form `whsec_BASE64`. The prefix is optional. Returns nil if the secret is
+    /// malformed or the key is shorter than 16 bytes.
+    package static func standardKey(of secret: Secret) -> [UInt8]? {
+        let (text, prefix) = (Array(secret.revealed().utf8), "whsec_".utf8)
+        return Base64.decodeKey(text.dropFirst(text.starts(with: prefix) ? prefix.count : 0)).flatMap {
+            $0.count >= 16 ? $0 : nil
+        }
+    }
 
     /// Returns the HMAC-SHA256 of the concatenated parts.
     static func hmacSHA256(key: [UInt8], _ parts: [UInt8]...) -> [UInt8] {

@@ -5,7 +5,7 @@ extension Webhook {
     /// Returns whether a request was signed with `secret` within five minutes of `now`, which is in ms. Header names
     /// must be lowercase.
     package static func isAuthentic(headers: [String: String], body: [UInt8], secret: Secret, now: Int64) -> Bool {
-        let keys = [secret].compactMap(key)
+        let keys = [secret].compactMap(Signing.standardKey)
         return ReceiveRoute.Kind.standard.refusal(headers: headers, body: body, keys: keys, now: now) == nil
     }
 

@@ -5,22 +5,13 @@ import HTTPClient
 package enum Webhook: EventKind {
     package static let traits = KindTraits(concurrency: 16, deduplicatesEvents: true)
 
-    /// Extracts the key from a secret of the form `whsec_BASE64`. The prefix is optional. Returns nil if the secret is
-    /// malformed or the key is shorter than 16 bytes.
-    package static func key(of secret: Secret) -> [UInt8]? {
-        let (text, prefix) = (Array(secret.revealed().utf8), "whsec_".utf8)
-        return Base64.decodeKey(text.dropFirst(text.starts(with: prefix) ? prefix.count : 0)).flatMap {
-            $0.count >= 16 ? $0 : nil
-        }
-    }
-
     package static func request(
         for messages: [Message], to destination: Destination, now: Int64
     ) -> (request: WebPool.Request, included: [Int]) {
         let (message, seconds) = (messages[0], String(now / 1_000))
         let body = body(of: message, to: destination)
         let prefix = Array("\(message.id).\(seconds).".utf8)
-        let signatures = destination.secrets.compactMap(key).map {
+        let signatures = destination.secrets.compactMap(Signing.standardKey).map {
             "v1,\(Base64.encode(Signing.hmacSHA256(key: $0, prefix, body)))"
         }
         var headers = [

@@ -91,7 +91,7 @@ extension ReceiveRoute.Kind {
 
     /// Only Standard Webhooks decodes its secret. Stripe's looks the same, but is used as text, with its prefix.
     func key(of secret: Secret) -> [UInt8]? {
-        self == .standard ? Webhook.key(of: secret) : Array(secret.revealed().utf8)
+        self == .standard ? Signing.standardKey(of: secret) : Array(secret.revealed().utf8)
     }
 
     /// Returns why the secret cannot be used, or nil if it can.

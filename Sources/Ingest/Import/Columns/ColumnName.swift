@@ -258,3 +258,11 @@ extension [ColumnName] {
         }
     }
 }
+
+extension [ColumnName] {
+    /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
+    func index(named requested: String) -> Int? {
+        let normalisedName = ColumnName.normalised(requested)
+        return firstIndex { $0.text == requested } ?? firstIndex { $0.normalised == normalisedName }
+    }
+}

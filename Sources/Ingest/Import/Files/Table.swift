@@ -221,10 +221,15 @@ final class Table {
     }
 }
 
-extension [ColumnName] {
-    /// Returns the column with exactly this name or, failing that, one that differs only in case and punctuation.
-    func index(named requested: String) -> Int? {
-        let normalisedName = ColumnName.normalised(requested)
-        return firstIndex { $0.text == requested } ?? firstIndex { $0.normalised == normalisedName }
+extension Table {
+    /// Throws if a comma has split a cell of this table, or of the orders and items from which it is composed. A price
+    /// list needs a call of its own.
+    func refuseSplitCells(hasCents: Bool) throws(Refusal) {
+        let sources = [(rows as? JoinedRows)?.items, (rows as? LookupRows)?.table].compactMap(\.self) + orderTables
+        for source in sources { try source.refuseSplitCells(hasCents: hasCents) }
+        guard let splitRow = hasCents ? splitRows.withCents : splitRows.withoutCents else { return }
+        throw Refusal(
+            "\(name): line \(splitRow) has more cells than the header, so its amount may be misread. Put quotes around "
+                + "each cell that contains a comma, as in \"5,50\", or give every column a name")
     }
 }

@@ -58,3 +58,8 @@ extension Fit {
         return missing.isEmpty ? nil : "lacks \(missing.joined(separator: " and ")), which the rules need"
     }
 }
+
+extension FitRecord {
+    /// The share of customers that a held-back fit would move, from 0 to 1.
+    package var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.shareDenominator) } }
+}

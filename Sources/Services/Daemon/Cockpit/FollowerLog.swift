@@ -14,7 +14,7 @@ package struct FollowerLog: Sendable {
             logger.info(
                 .followerStarted, "following the daemon",
                 [
-                    ("shard", String(shard)), ("from", WorkerLog.text(point)),
+                    ("shard", String(shard)), ("from", point.logText),
                     ("batches_to_apply_again", String(batches)),
                 ])
         case .unavailable(let shard, let reason):
@@ -43,6 +43,17 @@ package struct FollowerLog: Sendable {
             logger.log(
                 level <= 4 ? .warning : .debug, .librdkafka, "librdkafka", [("facility", facility), ("text", text)],
                 id: "librdkafka \(facility)")
+        }
+    }
+}
+
+extension RecoveryPoint {
+    var logText: String {
+        switch self {
+        case .newGenesis: "new genesis"
+        case .genesis: "genesis"
+        case .snapshot(let batch): "snapshot of batch \(batch)"
+        case .memory(let batch): "memory, batch \(batch)"
         }
     }
 }

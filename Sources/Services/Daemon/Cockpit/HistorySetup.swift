@@ -15,19 +15,12 @@ package struct HistorySetup {
     let configuration: Configuration
     let logger: Logger
 
-    /// Returns the topics of the events that the history records: the warnings, and the changes on each ladder
-    /// (customer segmentation). Pending downgrades and tags are left out, because they do not change a segment.
-    package static func eventTopics(_ configuration: Configuration) -> [String] {
-        let outputs = configuration.outputs
-        return configuration.possibleLadders.map { outputs.topic(ofLadder: $0.name) } + [outputs.warnings]
-    }
-
     /// Starts the history feed. `partitions` maps every topic in the cluster to its partition count.
     func start(_ store: HistoryStore, _ partitions: [String: Int32], _ erased: ErasedIDs?) -> (
         feed: HistoryFeed, queries: HistoryQueries
     ) {
         let outputs = configuration.outputs
-        var (events, counts) = (HistorySetup.eventTopics(configuration), partitions)
+        var (events, counts) = (configuration.historyTopics, partitions)
         if configuration.identity != nil || configuration.erasure != nil {
             // The identity topic has as many partitions as the daemon's journal topic. If the daemon has not created it
             // yet, the feed waits for it.

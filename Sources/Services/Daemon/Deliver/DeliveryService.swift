@@ -292,13 +292,3 @@ package final class DeliveryService: Sendable {
         while !running.allSatisfy(\.hasStoppedSending) && TrustedClock.monotonic() < deadline { clock.sleep(20) }
     }
 }
-
-extension DatabaseFailure {
-    /// Describes the problem with a queue file and how to fix it.
-    func advice(forQueueAt path: String) -> String {
-        isCorrupt
-            ? "\(path) is damaged (\(text)): stop the sender, and restore the file from a backup, or add .aside to "
-                + "its name and those of its -wal and -shm files to start with an empty queue"
-            : "\(path) cannot be used (\(text.trimmingPrefix("\(path): "))): check its owner, its permissions and the free disk space"
-    }
-}

@@ -90,3 +90,13 @@ extension DeliveryQueue {
         do { return try body() } catch { throw TextFailure(text: error.advice(forQueueAt: path)) }
     }
 }
+
+extension DatabaseFailure {
+    /// Describes the problem with a queue file and how to fix it.
+    func advice(forQueueAt path: String) -> String {
+        isCorrupt
+            ? "\(path) is damaged (\(text)): stop the sender, and restore the file from a backup, or add .aside to "
+                + "its name and those of its -wal and -shm files to start with an empty queue"
+            : "\(path) cannot be used (\(text.trimmingPrefix("\(path): "))): check its owner, its permissions and the free disk space"
+    }
+}

@@ -81,8 +81,3 @@ extension FitStatus {
             needsModel: configured.rules.needsModel)
     }
 }
-
-extension FitRecord {
-    /// The share of customers that a held-back fit would move, from 0 to 1.
-    package var movedRatio: Double? { heldBackShare.map { Double($0) / Double(FitRecord.shareDenominator) } }
-}

@@ -11,6 +11,7 @@ final class StartupNotifier {
 
     /// How long start-up waits for unreachable brokers, in milliseconds.
     static let brokerWaitLimitMilliseconds: Int64 = 30_000
+    static let timeoutExtensionSeconds: UInt64 = 60
 
     init(_ notifier: ServiceNotifier) { self.notifier = notifier }
 
@@ -21,7 +22,7 @@ final class StartupNotifier {
         if let unreachableSince, now - unreachableSince >= StartupNotifier.brokerWaitLimitMilliseconds { complete() }
         guard !isComplete, now >= nextExtensionAt else { return }
         nextExtensionAt = now + 5_000
-        notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+        notifier.extendTimeout(microseconds: StartupNotifier.timeoutExtensionSeconds * 1_000_000)
     }
 
     func complete() {

@@ -33,7 +33,6 @@ package final class DaemonProcess {
     /// The main loop of a worker or of the intake (the mapping and repartition stage) counts as stalled if it has not
     /// completed an iteration for this many milliseconds.
     package static let stallLimitMilliseconds: Int64 = 20_000
-    static let timeoutExtensionSeconds: UInt64 = 60
     static let forcedStopMessage =
         "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
 
@@ -134,7 +133,7 @@ package final class DaemonProcess {
     /// Waits for a moment, and returns false on a stop signal.
     private func keepServiceManagerWaiting() -> Bool {
         notifier.watchdog()
-        notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+        notifier.extendTimeout(microseconds: StartupNotifier.timeoutExtensionSeconds * 1_000_000)
         return !host.wait(milliseconds: 100)
     }
 
@@ -309,7 +308,7 @@ package final class DaemonProcess {
             }
             if isStopping && isAlive && TrustedClock.monotonic() >= nextExtensionAt {
                 nextExtensionAt = TrustedClock.monotonic() + 5_000
-                notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+                notifier.extendTimeout(microseconds: StartupNotifier.timeoutExtensionSeconds * 1_000_000)
             }
             if let endings = service.endings {
                 service.close()

@@ -32,7 +32,7 @@ struct WorkerLog: WorkerObserver {
             logger.info(
                 .shardRecovered, "shard recovered",
                 [
-                    workerField, ("shard", String(shard)), ("from", WorkerLog.text(point)),
+                    workerField, ("shard", String(shard)), ("from", point.logText),
                     ("batches_to_apply_again", String(batches)),
                 ])
         case .restoreCaughtUp(let shard):
@@ -191,15 +191,6 @@ struct WorkerLog: WorkerObserver {
                 .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",
                 [("partition", "\(partition)"), ("from", String(from)), ("to", String(to)), ("gap", gap)],
                 id: "lost \(partition)")
-        }
-    }
-
-    static func text(_ point: RecoveryPoint) -> String {
-        switch point {
-        case .newGenesis: "new genesis"
-        case .genesis: "genesis"
-        case .snapshot(let batch): "snapshot of batch \(batch)"
-        case .memory(let batch): "memory, batch \(batch)"
         }
     }
 }

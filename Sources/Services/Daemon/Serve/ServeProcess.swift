@@ -189,7 +189,7 @@ package final class ServeProcess {
         if services.contains(where: \.isStalled) { return }
         host.notifier.watchdog()
         guard extendingTimeout else { return }
-        host.notifier.extendTimeout(microseconds: DaemonProcess.timeoutExtensionSeconds * 1_000_000)
+        host.notifier.extendTimeout(microseconds: StartupNotifier.timeoutExtensionSeconds * 1_000_000)
     }
 
     // MARK: Reloading

@@ -1,4 +1,4 @@
-// Helpers for reading the JSON that the cockpit (rfmd's web UI and query server) returns from its campaign routes.
+// Helpers for reading the JSON that the cockpit (rfmd's web UI and query server) returns.
 import Intake
 import TextIO
 

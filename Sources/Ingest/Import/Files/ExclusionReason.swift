@@ -1,0 +1,33 @@
+// Names the reasons for which an import leaves a row out.
+
+/// The reason that a row or an amount is not imported. The raw value appears in the report.
+package enum ExclusionReason: String, CaseIterable, Error {
+    case open = "not paid yet"
+    case gone = "cancelled, failed or lost"
+    case spending = "spending or a transfer, not a sale"
+    case returnedItem = "an item that was returned"
+    case refundedWithoutSale = "refunded, with no matching sale in another row"
+    case noCustomer = "no customer"
+    case total = "a total or a comment, not an order"
+    case repeated = "already included in the order total"
+    case duplicate = "also in another table"
+    case cut = "a part of an order that an earlier import had in full"
+    case paidOrder = "the payment of a shop's order"
+    case payment = "an invoice payment"
+    case noNumber = "no order number"
+    case noItems = "an order without items"
+    case noOrder = "an item without an order"
+    case noPayments = "an order without payments"
+    case strayPayment = "a payment without an order"
+    case noTime = "no readable time"
+    case noAmount = "no readable amount"
+    case otherCurrency = "not in the same currency as its order"
+    case orphanRefund = "refund of an order that is not in the files"
+    case uncountedRefund = "refund of an order that does not count"
+    case shownRefund = "a refund that another table already shows"
+    case notRefunded = "not refunded, or not yet"
+    case excessRefund = "a refund that exceeds the amount purchased"
+    case reversed = "a refund that was reversed, or the reversal itself"
+    case future = "dated in the future"
+    case test = "a test order"
+}
