@@ -1,226 +1,24 @@
-// `rfmd recount` deletes the customers' state, so that the daemon recomputes it from the inputs on its next start. It
-// leaves shards that know what subscribers were told, and the daemon ends by emitting the differences.
-import Backup
-import Codec
+// `rfmd recount` turns its options into a `Recount`, runs it, and says how to start the daemon again.
 import Config
-import Daemon
-import Glibc
-import Intake
-import Model
-import Offline
 import Options
-import Settings
-import SnapshotStore
-import TextIO
-import Worker
 
-struct RecountCommand {
-    private let configuration: Configuration
-    private let invocation: Invocation
-    private let client: any Brokers
-    private let outputs: OutputTopics
-    private var acceptsLoss: Bool { invocation.flags.contains("accept-loss") }
-    private var keepsOrders: Bool { invocation.flags.contains("keep-orders") }
-    private var isFromScratch: Bool { invocation.flags.contains("from-scratch") }
-    private var mayHavePlaybooks: Bool {
-        !configuration.version.playbooks.isEmpty || configuration.settings.cockpit.allowsEditing
-    }
-    private var deletion: StateDeletion { StateDeletion(configuration: configuration, client: client) }
-
+enum RecountCommand {
     static func run(_ invocation: Invocation) throws {
         for (one, other) in [("keep-orders", "from-scratch"), ("keep-merges", "undo-merges")]
         where invocation.flags.isSuperset(of: [one, other]) {
             throw invocation.usageError("--\(one) cannot be combined with --\(other)")
         }
-        let command = RecountCommand(try invocation.configuration(), invocation)
-        do { try command.run() } catch {
-            throw (error as? TransportFailure).map(command.client.failure) ?? TextFailure(text: failureText(error))
-        }
-        invocation.startStep(command.configuration.settings).show()
-    }
-
-    private init(_ configuration: Configuration, _ invocation: Invocation) {
-        (self.configuration, self.invocation) = (configuration, invocation)
-        client = configuration.brokers(instance: "recount")
-        outputs = configuration.outputs
-    }
-
-    private func run() throws {
-        if configuration.emitFrom != nil {
-            throw TextFailure(
-                text:
-                    "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
-            )
-        }
-        let inputs = try RecountInputs(configuration)
-        let losses = try RecountLosses(configuration, inputs, invocation)
-        try losses.check(acceptsLoss: acceptsLoss)
-        let versions = try VersionsTopic(configuration)
-        let isRestoring = try versions?.read().isRestoring == true
-        let hasKeptFile = try isRestoring && findKeptFile()
-        // An interrupted run has passed these checks, and has since deleted some of what they look at.
-        let hasBegun = hasKeptFile || access(scratchMarkPath(inputs), F_OK) == 0
-        if !hasBegun && inputs.hasState { try losses.checkUndoing(invocation.all("undo-merge")) }
-        try inputs.check(acceptsLoss: acceptsLoss || hasBegun, keepsOrders: keepsOrders)
-        let isResumed = hasKeptFile && !isFromScratch
-        try client.ask(deletion.awaitEmptyGroup())
-        if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
-        if !hasBegun { try confirmLossOfHeldActions() }
-        let kept = isResumed ? nil : TemporaryPath(keptPath)
-        let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
-        // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
-        // has just started. If a later step fails, the command can safely be run again.
-        try client.ask(deletion.deleteConsumerGroups())
-        printOut("deleted: the record of how far '\(client.group)' has read its inputs\n")
-        try BackupFolder(configuration.settings).noteRecount()
-        if restore == nil {
-            close(open(scratchMarkPath(inputs), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600))
-        } else {
-            kept?.keep()
-            try versions?.write([RestoreMarker.record(group: client.group, isSet: true)])
-        }
-        if !losses.aliases.isEmpty || configuration.mayKeepContacts {
-            try versions?.prepareRecount(configuration, aliases: losses.aliases)
-        }
-        printOut(losses.commands(invocation))
-        let keepsMerges = !losses.keptMerges.isEmpty
-        if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
-        let deletesProfiles = try movesProfiles()
-        if deletesProfiles { try deletion.deleteTopics([outputs.profiles]) }
-        let topics = stateTopics(includingRequests: losses.ownsTopics)
-        try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
-        // A restore replaces the snapshots itself, once it has set its marker.
-        if restore == nil { try deletion.setSnapshotsAside() }
-        // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
-        try client.ask(deletion.supersedeDeadLetters())
-        try restore?()
-        // This record also voids the profile markers before it.
-        if isRestoring || deletesProfiles {
-            try versions?.write([RestoreMarker.record(group: client.group, isSet: false)])
-        }
-        deletion.deleteKeptFiles()
-        // Either the former input's orders are gone, or the new state says that it outlives its inputs.
-        ReplacedInputNote(configuration.settings).remove()
-        printOutlook(correctsSubscribers: restore != nil)
-    }
-
-    /// The history of a shop on the embedded log usually comes from an import, which no input holds. Scripts for Kafka
-    /// rely on a recount that does not ask.
-    private func requireChoiceAboutImports() throws(TextFailure) {
-        guard client.isEmbedded, !configuration.sources.isEmpty else { return }
-        if keepsOrders || acceptsLoss || isFromScratch { return }
-        throw TextFailure(
-            text: "a recount deletes all imported orders. Use --keep-orders to keep them, "
-                + "or --accept-loss to delete them and import them again")
-    }
-
-    /// A recount forgets all waits. While orders may be missing, these are the win-backs of the whole outage.
-    private func confirmLossOfHeldActions() throws {
-        guard configuration.settings.contact.waitsForOrders != nil, mayHavePlaybooks,
-            try IntakeTopic(name: outputs.intake, client: client).sourceWatch(configuration).areActionsHeld
-        else { return }
-        printError(
-            "warning: actions are waiting for missing orders, and a recount drops them, so those customers get no win-back. "
-                + "To keep them, first start rfmd, do what 'rfmd status' says, and recount once they have gone out.\n")
-        if Prompt()?.agrees("Recount now?") == false { throw invocation.failure("nothing was changed") }
-    }
-
-    private func printOutlook(correctsSubscribers: Bool) {
-        printOut(
-            "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n")
-        printOut(
-            correctsSubscribers
-                ? "It then emits one event for each rung, warning, tag or pending downgrade that differs from the last one published.\n"
-                : "Your other systems get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
-        )
-        if mayHavePlaybooks {
-            printOut(
-                "Playbooks lose their waits\(correctsSubscribers ? "" : " and open actions"). Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
-            )
-        }
-        if !configuration.sources.isEmpty && !keepsOrders {
-            printOut(
-                "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
-            )
-        }
-    }
-
-    /// The reduced backup, with or without orders. It is valid only while the `RestoreMarker` keeps the daemon out.
-    private func keptPath(withOrders: Bool) -> String {
-        deletion.keptPath(of: "recount") + (withOrders ? "" : ".announced")
-    }
-
-    private var keptPath: String { keptPath(withOrders: keepsOrders) }
-
-    /// An empty file that shows that a recount without a restore was interrupted, so that the state is no longer whole.
-    /// It is named after the newest snapshot, so it says nothing once the daemon has written another.
-    private func scratchMarkPath(_ inputs: RecountInputs) -> String {
-        "\(deletion.keptPath(of: "recount")).begun-\(inputs.snapshotTime ?? 0)"
-    }
-
-    /// Returns true if an interrupted recount has left the file that this one would write.
-    private func findKeptFile() throws(TextFailure) -> Bool {
-        let other = keptPath(withOrders: !keepsOrders)
-        guard access(other, F_OK) == 0 else { return access(keptPath, F_OK) == 0 }
-        throw TextFailure(
-            text: keepsOrders
-                ? "an interrupted recount has kept no orders: leave out --keep-orders, or run 'rfmd restore' first"
-                : "an interrupted recount has kept orders: add --keep-orders, or delete \(other)")
-    }
-
-    /// Saves and reduces the state. Returns the step that restores the result, or nil if the daemon is to begin with
-    /// nothing.
-    private func saveAndPlan(_ inputs: RecountInputs, hasBegun: Bool) throws -> (() throws -> Void)? {
-        for withOrders in [false, true] { unlink(keptPath(withOrders: withOrders)) }
-        let saving = RecountSaving(configuration: configuration, inputs: inputs, acceptsLoss: acceptsLoss)
-        let saved = try saving.backUp(mayFail: acceptsLoss || hasBegun)
-        if isFromScratch { return nil }
-        var isDamaged = false
-        do {
-            guard let state = try saving.reduce(saved, to: keptPath, keepsOrders: keepsOrders) else { return nil }
-            isDamaged = !state.stateOmissions.isEmpty
-            if isDamaged {
-                saving.warn(
-                    "the state is damaged, so some corrections may be missing: load all customers again (rfmd deliver sync)"
-                )
-            }
-            return try planRestore()
-        } catch {
-            if keepsOrders { throw error }
-            // A damaged state is a reason for a recount, so it must not prevent one.
-            if isDamaged { return nil }
-            let reason = (error as? TransportFailure).map(client.failure)?.text ?? failureText(error)
-            throw TextFailure(text: "\(reason). Or use --from-scratch, after which subscribers get no corrections")
-        }
-    }
-
-    /// Checks that the reduced backup can be restored, and returns the step that does it.
-    private func planRestore() throws -> () throws -> Void {
-        let ports = try LiveRestorePorts(configuration)
-        var options = ports.options
-        options.isRecount = true
-        let plan = { try Restore(options, $0 as LiveRestorePorts, open: { try BackupReader(path: keptPath) }) }
-        try ports.checkTopics(plan(ports).plan)
-        return {
-            // These clients have never seen the deleted topics.
-            let ports = try LiveRestorePorts(configuration)
-            try ports.run(plan(ports))
-        }
-    }
-
-    /// The topic of erased ids is never deleted, because erased customers would reappear when the inputs are read again.
-    private func stateTopics(includingRequests: Bool) -> [String] {
-        // Without an intake, topics with the other names may belong to another application.
-        if configuration.sources.isEmpty { return [outputs.journal] }
-        return [outputs.journal, outputs.events, outputs.intake]
-            + (includingRequests ? [outputs.requests, outputs.relay] : [])
-    }
-
-    /// Returns true if the partition count changes, which would put a key of the profiles topic into two partitions.
-    private func movesProfiles() throws -> Bool {
-        guard configuration.version.writesProfiles else { return false }
-        let counts = try client.topics()
-        let next = configuration.directInputs.first.flatMap { counts[$0] } ?? configuration.eventPartitions
-        return Set([next, counts[outputs.journal], counts[outputs.profiles]].compactMap(\.self)).count > 1
+        var choices = Recount.Choices()
+        choices.acceptsLoss = invocation.flags.contains("accept-loss")
+        choices.keepsOrders = invocation.flags.contains("keep-orders")
+        choices.isFromScratch = invocation.flags.contains("from-scratch")
+        choices.undoesAllMerges = invocation.flags.contains("undo-merges")
+        choices.undoneMerges = invocation.all("undo-merge")
+        let configuration = try invocation.configuration()
+        let recount = Recount(
+            configuration, choices, spell: { invocation.suggestedCommand($0, operands: $1) },
+            confirm: { Prompt()?.agrees($0) ?? true })
+        try recount.run()
+        invocation.startStep(configuration.settings).show()
     }
 }

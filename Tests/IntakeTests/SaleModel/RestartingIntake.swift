@@ -137,7 +137,7 @@ final class RestartingIntake {
         (environment.identity, environment.schema) = (configuration.identity, configuration.version.schema)
         let importer = try Importer(files.map { try DiskFile($0) }, choices, environment)
         if importer.isEmpty { return }
-        let sender = ImportSender(configuration, Invocation(command: "import"))
+        let sender = ImportSender(configuration, SendingOptions())
         let destination = try sender.prepare(importer) { _ in }
         _ = try sender.send(importer, to: destination) { _ in }
         destination.live.close()

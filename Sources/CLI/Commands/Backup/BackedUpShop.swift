@@ -22,20 +22,9 @@ struct BackedUpShop {
     let time: Int64
     let summary: String
 
-    /// Returns nil unless the command's files include a backup.
-    init?(among files: [String], _ invocation: Invocation) throws {
-        guard let path = files.first(where: BackupReader.isBackup) else { return nil }
-        if files.count > 1 { throw invocation.usageError("the backup '\(path)' cannot be combined with other files") }
-        let usable = ["config", "listen", "month", "lang", "output", "deliver"]
-        if let option = invocation.givenOptions.subtracting(usable).min() {
-            throw invocation.usageError("--\(option) does not apply to a backup")
-        }
-        try self.init(path, invocation, needsHistory: true)
-    }
-
-    /// The rules are the backup's. `--config` only supplies the cockpit's settings.
-    init(_ path: String, _ invocation: Invocation, needsHistory: Bool) throws {
-        let configuration = try invocation.value("config").map { try Configuration.load($0, usesTopics: false) }
+    /// The rules are the backup's. The configuration only supplies the cockpit's settings.
+    init(_ path: String, configPath: String?, needsHistory: Bool) throws {
+        let configuration = try configPath.map { try Configuration.load($0, usesTopics: false) }
         self.configuration = configuration
         var (history, marks, campaigns): (HistoryStore?, FollowUpStore?, CampaignRecorder?)
         var segments: SegmentStore?

@@ -1,5 +1,4 @@
-// `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`. It only reads from Kafka.
-// If Kafka has lost the journal, it saves what the snapshots hold.
+// `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`.
 import Backup
 import Config
 import Daemon
@@ -15,9 +14,6 @@ import TextIO
 import Worker
 
 enum BackupCommand {
-    /// A lenient backup has found nothing to save.
-    struct NoState: Error, CustomStringConvertible { let description: String }
-
     static func run(_ invocation: Invocation) throws {
         let (file, isScheduled) = (invocation.operands.first, invocation.flags.contains("scheduled"))
         if isScheduled && file != nil { throw invocation.usageError("--scheduled takes no FILE") }
@@ -28,7 +24,7 @@ enum BackupCommand {
             return try BackupVerification.run(file)
         }
         if isScheduled && invocation.lacksConfiguration { return }
-        let saved: (path: String, manifest: BackupManifest)
+        let saved: BackupSaving.Saved
         let configuration: Configuration
         var problems: [String] = []
         if let file {
@@ -36,15 +32,7 @@ enum BackupCommand {
                 throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
             }
             configuration = try invocation.configuration(usesTopics: snapshots == nil)
-            saved = try replace(file) { path in
-                if let snapshots {
-                    let found = try SnapshotFolders(configuration.settings).require(in: snapshots)
-                    return try write(path, configuration, from: found)
-                }
-                if try hasLostJournal(configuration) { return try salvage(to: path, configuration) }
-                return try write(path, configuration, isLenient: false)
-            }
-            if saved.manifest.omissions.isEmpty { BackupFolder(configuration.settings).noteBackupElsewhere() }
+            saved = try BackupSaving.save(configuration, to: file, fromSnapshotsIn: snapshots)
         } else {
             try invocation.requireConfigurationFile()
             let settings = try Configuration.load(invocation.configPath, usesTopics: false).settings
@@ -60,7 +48,7 @@ enum BackupCommand {
                 printError("rfmd backup: \(warning)\n")
             }
             configuration = try invocation.configuration()
-            saved = try save(configuration, isLenient: hasLostJournal(configuration))
+            saved = try BackupSaving.save(configuration, isLenient: BackupSaving.hasLostJournal(configuration))
             problems = folder.rotate(now: now)
         }
         let summary = BackupVerification.summary(saved.manifest, isEmbedded: configuration.settings.data != nil)
@@ -71,159 +59,5 @@ enum BackupCommand {
         }
         if !saved.manifest.omissions.isEmpty { problems.append("the backup is incomplete") }
         if !problems.isEmpty { throw invocation.failure(problems.joined(separator: "; ")) }
-    }
-
-    /// Writes to a file of the operator's choice. An incomplete backup does not replace an earlier one, but stays beside it.
-    private static func replace(_ path: String, write: (String) throws -> BackupManifest) throws -> (
-        path: String, manifest: BackupManifest
-    ) {
-        var status = stat()
-        guard !StreamFile.isStream(path), stat(path, &status) == 0, status.st_size > 0 else {
-            return (path, try write(path))
-        }
-        guard BackupReader.isBackup(path) else {
-            throw TextFailure(text: "'\(path)' exists and is not a backup: choose another name")
-        }
-        let target = resolvedPath(path) ?? path
-        let partial = "\(target).partial"
-        let manifest = try write(partial)
-        guard manifest.omissions.isEmpty else { return (partial, manifest) }
-        if FileReplacement.rename(partial, to: target) { return (path, manifest) }
-        throw TextFailure(text: "cannot rename \(partial) to \(target): \(String(cString: strerror(errno)))")
-    }
-
-    /// Writes a backup into `backup.folder`. With `isLenient`, it saves what is left of a damaged state.
-    static func save(_ configuration: Configuration, isLenient: Bool) throws -> (
-        path: String, manifest: BackupManifest
-    ) {
-        let (folder, now) = (BackupFolder(configuration.settings), TrustedClock().now())
-        let (partial, complete) = (try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now))
-        let manifest = try write(partial, configuration, isLenient: isLenient)
-        FileOwner.handOver(partial, in: folder.path ?? "")
-        return (
-            manifest.omissions.isEmpty && FileReplacement.rename(partial, to: complete) ? complete : partial, manifest
-        )
-    }
-
-    /// With `isLenient`, the snapshots alone are saved if Kafka has too little left to load any shard.
-    static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
-        do { return try writeFromKafka(path, configuration, isLenient: isLenient) } catch let error as NoState {
-            guard let found = SnapshotFolders(configuration.settings).current else { throw error }
-            do { return try write(path, configuration, from: found) } catch let cause {
-                throw NoState(description: "\(error); \(failureText(cause))")
-            }
-        }
-    }
-
-    private static func write(_ path: String, _ configuration: Configuration, from found: SnapshotFolders.Found) throws
-        -> BackupManifest
-    {
-        let folders = SnapshotFolders(configuration.settings)
-        let composed = try folders.compose(configuration, base: nil, with: found)
-        for problem in composed.problems { printError("rfmd: passing over a snapshot: \(problem)\n") }
-        return try composed.write(toFile: path) { writer in
-            writer.manifest.omissions += try ServiceFile.backUp(configuration.settings, to: writer)
-        }
-    }
-
-    /// Whether the daemon has left snapshots, but Kafka has no journal.
-    private static func hasLostJournal(_ configuration: Configuration) throws -> Bool {
-        guard SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true else { return false }
-        let client = configuration.brokers(instance: "backup")
-        return try !client.ask(client.hasJournal(configuration.outputs))
-    }
-
-    private static func salvage(to path: String, _ configuration: Configuration) throws -> BackupManifest {
-        printError("rfmd backup: the journal is empty, missing or may not be read, so the snapshots are saved\n")
-        guard StreamFile.isStream(path) else { return try write(path, configuration, isLenient: true) }
-        // The first attempt may fail halfway, and what has gone into a pipe cannot be taken back.
-        return try withExtendedLifetime(ScratchFolder()) { scratch in
-            let manifest = try write("\(scratch.path)/backup", configuration, isLenient: true)
-            try StreamFile.write(path) { sink throws(TextFailure) in
-                try StreamFile.copy("\(scratch.path)/backup", to: sink)
-            }
-            return manifest
-        }
-    }
-
-    static func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest
-    {
-        let client = configuration.brokers(instance: "backup")
-        // Try again if the daemon deletes records before they are copied. A pipe allows only one attempt.
-        var attempts = StreamFile.isStream(path) ? 1 : 5
-        while true {
-            var (isOvertaken, isEmpty) = (false, false)
-            do {
-                return try StreamFile.write(path) { (sink) throws(TextFailure) in
-                    let writer = try BackupWriter(time: TrustedClock().now(), group: client.group, sink)
-                    do throws(TransportFailure) {
-                        try cut(configuration, client, to: writer, isLenient: isLenient)
-                    } catch {
-                        guard case .abort = error else { throw client.failure(error) }
-                        isOvertaken = true
-                        throw TextFailure(text: "\(error.text). If this keeps happening, raise snapshots.every")
-                    }
-                    isEmpty = writer.manifest.shards.isEmpty
-                    if isEmpty { throw TextFailure(text: writer.manifest.omissions.joined(separator: "; ")) }
-                    // The files come last, so that the cockpit and the sender have had time to read the events of the
-                    // saved batches.
-                    let problems = try ServiceFile.backUp(configuration.settings, to: writer)
-                    writer.manifest.omissions += problems
-                    try writer.finish()
-                    return writer.manifest
-                }
-            } catch {
-                if isEmpty && isLenient { throw NoState(description: failureText(error)) }
-                attempts -= 1
-                if !isOvertaken || attempts == 0 { throw error }
-            }
-        }
-    }
-
-    private static func cut(
-        _ configuration: Configuration, _ client: any Brokers, to writer: BackupWriter, isLenient: Bool
-    ) throws(TransportFailure) {
-        let (topics, snapshots, admin) = (configuration.outputs, configuration.settings.snapshots, try client.admin())
-        let partitions = try admin.topics()
-        writer.manifest.release = programVersion
-        writer.manifest.clusterID = (try? admin.clusterID()) ?? ""
-        var options = BackupCut.Options(topics: topics, version: configuration.version, partitions: partitions)
-        (options.ladders, options.optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
-        (options.snapshotInterval, options.isLenient) = (snapshots.interval, isLenient)
-        options.isSource = configuration.sources.map(\.topic).contains
-        options.patience = max(options.patience, 2 * client.transactionTimeoutMilliseconds)
-        let storage: FileSnapshotStorage
-        do { storage = try .init(following: snapshots.folder.value, diagnosticsFolder: "") } catch {
-            throw .denied(error.text)
-        }
-        if isLenient && options.shards == 0 {
-            while !storage.list(group: client.group, shard: options.shards).usable.isEmpty { options.shards += 1 }
-        }
-        if options.shards == 0 || partitions[topics.versions] == nil {
-            return writer.manifest.omissions.append(
-                "there is no state to save: '\(topics.journal)' or '\(topics.versions)' does not exist, or may not be read"
-            )
-        }
-        let (reader, clock, line) = (try client.reader(), TrustedClock(), ProgressLine())
-        defer { line.end() }
-        let shards = CommittedShards(topics, client, reader, storage) {
-            line.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
-        }
-        try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
-    }
-}
-
-extension CommittedShards {
-    /// `progress` is called repeatedly while a shard is loaded.
-    init(
-        _ topics: OutputTopics, _ client: any Brokers, _ reader: any LogReader, _ storage: FileSnapshotStorage,
-        progress: @escaping () -> Void
-    ) {
-        let clock = TrustedClock()
-        self.init(
-            group: client.group, topics: topics, storage: storage, reader: reader,
-            makeSource: { () throws(TransportFailure) in
-                try client.consumer(name: "backup", prefetch: PrefetchLimits(followedPartitions: 2), clock: clock)
-            }, executors: ThreadExecutorFactory(), clock: clock, progress: progress)
     }
 }

@@ -12,7 +12,7 @@ import TextIO
 import Worker
 
 struct RecountSaving {
-    typealias Saved = (path: String, manifest: BackupManifest)
+    typealias Saved = BackupSaving.Saved
 
     let configuration: Configuration
     let inputs: RecountInputs
@@ -29,8 +29,8 @@ struct RecountSaving {
         }
         let restore = "Run 'rfmd restore' first"
         let saved: Saved
-        do { saved = try BackupCommand.save(configuration, isLenient: true) } catch {
-            let (isUnreadable, reason) = (error is BackupCommand.NoState, failureText(error))
+        do { saved = try BackupSaving.save(configuration, isLenient: true) } catch {
+            let (isUnreadable, reason) = (error is BackupSaving.NoState, failureText(error))
             guard mayFail || isUnreadable && !inputs.hasState else {
                 throw refusal("the state cannot be saved: \(reason)", isUnreadable ? restore : "Fix that")
             }
@@ -54,9 +54,9 @@ struct RecountSaving {
         defer { withExtendedLifetime(scratch) {} }
         let source: Saved
         do {
-            source = try saved ?? (scratch.path, BackupCommand.write(scratch.path, configuration, isLenient: true))
+            source = try saved ?? (scratch.path, BackupSaving.write(scratch.path, configuration, isLenient: true))
         } catch {
-            guard !keepsOrders, error is BackupCommand.NoState || acceptsLoss else { throw error }
+            guard !keepsOrders, error is BackupSaving.NoState || acceptsLoss else { throw error }
             if inputs.hasState { warn("the state cannot be read: \(failureText(error))") }
             return nil
         }

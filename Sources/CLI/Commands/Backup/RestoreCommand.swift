@@ -25,7 +25,7 @@ enum RestoreCommand {
         }
         let snapshots = try RestoreSource.Snapshots(invocation)
         let configuration = try invocation.configuration()
-        let file = try invocation.operands.first.map(opener)
+        let file = try invocation.operands.first.map(BackupReader.opener)
         try configuration.prepareDataFolder()
         let ports = try connect(configuration)
         let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
@@ -120,38 +120,6 @@ enum RestoreCommand {
         do { return try body() } catch { throw TextFailure(text: "\(failureText(error))\n\(advice)") }
     }
 
-    /// Returns a function that reads the backup from its start. All passes use one descriptor, so that the nightly
-    /// rotation cannot delete the file between them. A pipe is first copied to a file, which has no name and so cannot
-    /// outlive a kill.
-    static func opener(_ path: String) throws -> () throws -> BackupReader {
-        let name = path == "-" ? "standard input" : "'\(path)'"
-        var file = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
-        func failure(_ action: String) -> TextFailure {
-            TextFailure(text: "cannot \(action): \(String(cString: strerror(errno)))")
-        }
-        if file < 0 { throw failure("read \(name)") }
-        if isatty(file) == 1 { throw TextFailure(text: "\(name) is a terminal: name a backup, or pipe one in") }
-        if lseek(file, 0, SEEK_CUR) < 0 {
-            let copy = try withExtendedLifetime(ScratchFolder()) { open("\($0.path)/copy", O_RDWR | O_CREAT, 0o600) }
-            var block = [UInt8](repeating: 0, count: 1 << 20)
-            while case let count = read(file, &block, block.count), count != 0 {
-                if count < 0 || write(copy, block, count) != count {
-                    throw TextFailure(
-                        text: "cannot copy \(name) to a temporary file: set TMPDIR to a folder with enough space")
-                }
-            }
-            file = copy
-        }
-        return { [file] in
-            lseek(file, 0, SEEK_SET)
-            return try BackupReader(name: name) { buffer throws(TextFailure) in
-                let count = read(file, buffer.baseAddress, buffer.count)
-                if count < 0 { throw failure("read \(name)") }
-                return count
-            }
-        }
-    }
-
     /// Supersedes the dead letters of the gap, and puts back the files of the cockpit and the sender.
     private static func finish(
         _ restore: Restore, _ files: ServiceFileRestore, _ ports: LiveRestorePorts, isMove: Bool
@@ -176,5 +144,13 @@ enum RestoreCommand {
                 },
             ends: Dictionary(published.map { ($0, try ports.range(of: $0).end) }) { $1 }, erased: restore.erased,
             now: ports.clock.now(), translate: restore.translate)
+    }
+}
+
+extension RestoreSource.Snapshots {
+    init(_ invocation: Invocation) throws {
+        let (folder, isExact) = (invocation.value("snapshots"), invocation.flags.contains("exact"))
+        if isExact && folder != nil { throw invocation.usageError("--exact and --snapshots exclude each other") }
+        self = isExact ? .ignored : folder.map(Self.inFolder) ?? .newest
     }
 }

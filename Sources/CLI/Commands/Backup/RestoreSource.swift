@@ -21,12 +21,6 @@ final class RestoreSource {
         case newest
         case ignored
         case inFolder(String)
-
-        init(_ invocation: Invocation) throws {
-            let (folder, isExact) = (invocation.value("snapshots"), invocation.flags.contains("exact"))
-            if isExact && folder != nil { throw invocation.usageError("--exact and --snapshots exclude each other") }
-            self = isExact ? .ignored : folder.map(Self.inFolder) ?? .newest
-        }
     }
 
     private let configuration: Configuration
@@ -131,7 +125,7 @@ final class RestoreSource {
     private func newestBackup(where fits: (BackupManifest) -> Bool = { _ in true }) -> Opener? {
         for path in BackupFolder(configuration.settings).completeBackups {
             do {
-                let open = try RestoreCommand.opener(path)
+                let open = try BackupReader.opener(path)
                 guard fits(try open().verify()) else { continue }
                 choices.append("Use the backup \(path).")
                 return open
@@ -145,15 +139,14 @@ final class RestoreSource {
     private func remains(of found: SnapshotFolders.Found) throws -> Opener? {
         choices.append("Use no backup, because backup.folder has none that fits.")
         for folder in found.folders where access("\(folder)/\(Self.remains)", F_OK) == 0 {
-            return try RestoreCommand.opener("\(folder)/\(Self.remains)")
+            return try BackupReader.opener("\(folder)/\(Self.remains)")
         }
         guard found.folders.contains(folders.path) else { return nil }
         let path = "\(scratch.path)/\(Self.remains)"
-        do { _ = try BackupCommand.writeFromKafka(path, configuration, isLenient: true) } catch is BackupCommand.NoState
-        {
+        do { _ = try BackupSaving.writeFromKafka(path, configuration, isLenient: true) } catch is BackupSaving.NoState {
             return nil
         }
-        return try RestoreCommand.opener(path)
+        return try BackupReader.opener(path)
     }
 
     /// Call this before the first change, so that a repeated restore finds what this one has deleted from Kafka.
@@ -184,7 +177,7 @@ final class RestoreSource {
         if hasNewerTopics { choices.append("Take the erasures, edits and fits from the copy beside the snapshots.") }
         let path = "\(scratch.path)/composed"
         try composed.write(toFile: path)
-        return try RestoreCommand.opener(path)
+        return try BackupReader.opener(path)
     }
 
     private var explanations: [String] {

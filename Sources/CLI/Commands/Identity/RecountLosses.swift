@@ -36,7 +36,7 @@ struct RecountLosses {
     private(set) var ownsTopics: Bool
     private(set) var aliases: [AliasTable.Alias] = []
 
-    init(_ configuration: Configuration, _ inputs: RecountInputs, _ invocation: Invocation) throws(TextFailure) {
+    init(_ configuration: Configuration, _ inputs: RecountInputs, _ choices: Recount.Choices) throws(TextFailure) {
         ownsTopics = configuration.identity != nil || configuration.erasure != nil
         if configuration.sources.isEmpty { return }
         let topics = try LiveTopics(configuration, forIdentity: true)
@@ -71,7 +71,7 @@ struct RecountLosses {
         erasures = pending
         var seen: Set<Merge> = []
         for merge in merges where seen.insert(merge).inserted {
-            let isUndone = invocation.flags.contains("undo-merges") || invocation.all("undo-merge").contains(merge.id)
+            let isUndone = choices.undoesAllMerges || choices.undoneMerges.contains(merge.id)
             let isPossible = [merge.id, merge.into].allSatisfy {
                 configuration.identity?.ignores(Array($0.utf8)) == false
             }
@@ -141,14 +141,12 @@ struct RecountLosses {
     }
 
     /// Says what is not kept, with the commands that bring it back.
-    func commands(_ invocation: Invocation) -> String {
+    func commands(_ spell: Recount.CommandSpelling) -> String {
         var lines: [String] = []
         if !erasures.isEmpty { lines.append("These erasures are lost. Repeat them after the next start:") }
-        lines += erasures.map { "  " + invocation.suggestedCommand(["erase", "--yes"], operands: [$0.id]) }
+        lines += erasures.map { "  " + spell(["erase", "--yes"], [$0.id]) }
         if !undoneMerges.isEmpty { lines.append("These merges are undone. The commands would repeat them:") }
-        lines += undoneMerges.map {
-            "  " + invocation.suggestedCommand(["merge", "--yes"], operands: [$0.id, $0.into])
-        }
+        lines += undoneMerges.map { "  " + spell(["merge", "--yes"], [$0.id, $0.into]) }
         if !heldMerges.isEmpty { lines.append("left to the inputs: \(heldMerges.count.counted("merge"))") }
         return lines.map { "\($0)\n" }.joined()
     }

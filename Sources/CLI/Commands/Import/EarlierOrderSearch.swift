@@ -15,14 +15,8 @@ import Worker
 struct EarlierOrderSearch {
     private let configuration: Configuration
 
-    /// Returns nil unless the command may read the state. On Kafka that needs further permissions and the snapshots, so
-    /// only --compare does it.
-    static func lookup(_ invocation: Invocation, _ configuration: Configuration) -> EarlierOrder.Lookup? {
-        let sendsLocally =
-            invocation.flags.contains("send") && !invocation.flags.contains("dry-run")
-            && configuration.settings.data != nil
-        guard sendsLocally || invocation.flags.contains("compare") else { return nil }
-        return { (customers, orders) throws(Refusal) in
+    static func lookup(_ configuration: Configuration) -> EarlierOrder.Lookup {
+        { (customers, orders) throws(Refusal) in
             do throws(TextFailure) {
                 return try EarlierOrderSearch(configuration: configuration).find(customers: customers, orders: orders)
             } catch { throw Refusal("the orders of earlier imports cannot be read: \(error.text)") }

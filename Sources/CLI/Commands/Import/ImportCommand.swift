@@ -108,15 +108,16 @@ enum ImportCommand {
                     text: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE")
             }
             try requireSendable(importer, configuration, imported.layout)
-            let sender = ImportSender(configuration, invocation)
+            let options = invocation.sendingOptions(configuration)
+            let sender = ImportSender(configuration, options)
             let destination = try sender.prepare(importer, report: report)
             defer { destination.live.close() }
-            if compares { comparison = try ImportComparison(importer, configuration, destination.live, invocation) }
+            if compares { comparison = try ImportComparison(importer, configuration, destination.live, options) }
             report(comparison?.text ?? "")
             // The cockpit has shown its user the comparison.
             if sends && !invocation.printsImportAsJSON {
                 try imported.requireEarlierColumns(configuration.settings) {
-                    try comparison ?? ImportComparison(importer, configuration, destination.live, invocation)
+                    try comparison ?? ImportComparison(importer, configuration, destination.live, options)
                 }
             }
             if sends { sent = try sender.send(importer, to: destination, report: report) }

@@ -39,18 +39,18 @@ struct ImportComparison {
     private static let maxExamples = 5
 
     /// Call this after `ImportSender.prepare`.
-    init(_ importer: Importer, _ configuration: Configuration, _ live: LiveTopics, _ invocation: Invocation)
+    init(_ importer: Importer, _ configuration: Configuration, _ live: LiveTopics, _ options: SendingOptions)
         throws(TextFailure)
     {
         money = configuration.version.money
-        let (progress, (orders, refunds, cancellations)) = (ImportProgress(invocation), importer.eventCounts)
+        let (progress, (orders, refunds, cancellations)) = (options.progress, importer.eventCounts)
         defer { progress.end() }
         var (shardsLeft, applied) = (live.counts[live.outputs.journal] ?? 0, 0)
         if shardsLeft == 0 { throw TextFailure(text: "there is no state to compare with yet: start rfmd first") }
         var finished: Set<String> = []
         try ShardCopies(configuration, live).forEachShard { shard in
             shardsLeft -= 1
-            isAnnounced = isAnnounced || invocation.flags.contains("announce") && shard.engine.endOfHistory != nil
+            isAnnounced = isAnnounced || options.announces && shard.engine.endOfHistory != nil
             if let time = shard.engine.ordersKnownUntil {
                 let day = CivilTime.text(day: configuration.version.zone.day(of: time))
                 knownUntil = (day, importer.firstOrderTime ?? time > time + Importer.maxPause)

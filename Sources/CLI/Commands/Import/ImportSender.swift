@@ -28,22 +28,17 @@ struct ImportSender {
     private let configuration: Configuration
     private let client: any Brokers
     private let progress: ImportProgress
-    private let invocation: Invocation
+    private let options: SendingOptions
 
     /// How long the shards may take to record a reload that has just happened.
     private static let reloadMilliseconds: Int64 = 3_000
 
     private var hasIntake: Bool { !configuration.sources.isEmpty }
 
-    private var startCommand: String {
-        invocation.installation(configuration.settings).isServe
-            ? invocation.startCommand(configuration.settings) : "rfmd run\(invocation.configOption)"
-    }
-
-    init(_ configuration: Configuration, _ invocation: Invocation) {
-        (self.configuration, self.invocation) = (configuration, invocation)
+    init(_ configuration: Configuration, _ options: SendingOptions) {
+        (self.configuration, self.options) = (configuration, options)
         client = configuration.brokers(instance: "import")
-        progress = ImportProgress(invocation)
+        progress = options.progress
     }
 
     /// Gives the orders and customers the ids that rfmd has for them, and writes nothing. Status messages are passed to
@@ -82,7 +77,7 @@ struct ImportSender {
             if configuration.identity != nil { try client.ask(stored.catchUp()) }
             importer.use(stored.aliases, configuration.erasure == nil ? ErasedList() : try live.erased())
         }
-        let registration = ImportOwnerRegistration(configuration, shop: invocation.value("shop"), stored, client)
+        let registration = ImportOwnerRegistration(configuration, shop: options.shop, stored, client)
         let salesReport = try matchSales(importer, registration, stored)
         let scan = LiveTopicScan(importer, configuration.version.money, hasIdentity: configuration.identity != nil)
         if configuration.settings.routesCustomers { try scan.readRequests(topic, of: live) }
@@ -127,10 +122,10 @@ struct ImportSender {
         let (topic, erased) = (destination.topic, importer.erasedCounts)
         progress.update(.sending, rows: 0)
         progress.end()
-        if invocation.flags.contains("fit") {
+        if options.fitsFirst {
             try ImportFitter(configuration).activateFitIfMissing(
                 importer, input: hasIntake ? configuration.outputs.events : topic,
-                startCommand: startCommand, report: report)
+                startCommand: options.startCommand, report: report)
         }
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
@@ -237,7 +232,7 @@ struct ImportSender {
             if TrustedClock.monotonic() > deadline {
                 return
                     "Warning: the running rfmd has not loaded this configuration, so it drops \(unknown.joined(separator: ", ")). "
-                    + "Run `rfmd reload\(invocation.configOption)`, and send the same files again\n"
+                    + "Run `rfmd reload\(options.configOption)`, and send the same files again\n"
             }
             usleep(200_000)
         }
@@ -247,7 +242,7 @@ struct ImportSender {
     /// Returns advice on the refunds that were rejected because their orders had not been imported yet, if any.
     private func replayAdvice(_ importer: Importer, _ live: LiveTopics) throws(TransportFailure) -> String? {
         let providers = configuration.inputSources.filter { $0.sales?.role == .payments }
-        let inputs = (configuration.sources(ofShop: invocation.value("shop")) + providers).filter(\.tracksOwners).map(
+        let inputs = (configuration.sources(ofShop: options.shop) + providers).filter(\.tracksOwners).map(
             \.topic)
         let outputs = configuration.outputs
         guard !inputs.isEmpty, let partitions = live.counts[outputs.deadLetters] else { return nil }
@@ -266,13 +261,13 @@ struct ImportSender {
         if count == 0 { return nil }
         return
             "\(count.counted("dead letter is a refund or change", "dead letters are refunds or changes")) of these orders. "
-            + "Unless the files already include them, run: rfmd dlq replay --reason missing_field\(invocation.configOption)\n"
+            + "Unless the files already include them, run: rfmd dlq replay --reason missing_field\(options.configOption)\n"
     }
 
     /// Returns advice on how to create a missing topic. The daemon creates the intake's topics, but never an input that
     /// it reads directly.
     private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
-        if hasIntake || client.isEmbedded { return "Start `\(startCommand)` first to create it" }
+        if hasIntake || client.isEmbedded { return "Start `\(options.startCommand)` first to create it" }
         // All inputs must have the same number of partitions.
         let partitions = configuration.version.mappings.compactMap { live.counts[$0.topic] }.first
         return
@@ -315,7 +310,7 @@ struct ImportSender {
         throws(TransportFailure)
     {
         var record = ControlRecord(kind, time: importer.ordersKnownUntil)
-        record.isAnnounced = invocation.flags.contains("announce")
+        record.isAnnounced = options.announces
         guard record.isAnnounced || configuration.marksImports, importer.latestOrderTime != nil else { return }
         let value = ByteBuffer()
         value.append(contentsOf: record.encoded)

@@ -55,7 +55,7 @@ struct ImportedFiles {
         _ files: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
         isNewShop: Bool = false, asking terminal: Prompt?
     ) throws -> ImportedFiles {
-        let progress = ImportProgress(invocation)
+        let progress = invocation.importProgress()
         var environment = try environment(invocation, configuration, isNewShop: isNewShop, progress)
         var layout: Digest?
         environment.noteHeaders = { headers in
@@ -104,7 +104,9 @@ struct ImportedFiles {
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) },
             progress: { progress.update(.reading, table: $0, rows: $1) })
         configuration?.applyDefaults(&environment)
-        environment.earlierOrders = configuration.flatMap { EarlierOrderSearch.lookup(invocation, $0) }
+        if let configuration, invocation.importMayReadState(configuration) {
+            environment.earlierOrders = EarlierOrderSearch.lookup(configuration)
+        }
         environment.detectsStandardFields = isNewShop
         let linksGuests = isNewShop || invocation.flags.contains("link")
         environment.identity = configuration?.identity ?? (linksGuests ? IdentityPolicy() : nil)

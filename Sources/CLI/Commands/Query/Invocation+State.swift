@@ -19,7 +19,7 @@ extension Invocation {
     func runner(forState path: String) throws -> CustomerQueryRunner {
         guard path == "-" || BackupReader.isBackup(path) else { return CustomerQueryRunner(try state(at: path)) }
         let needsHistory = !givenOptions.isDisjoint(with: ["moved", "list"])
-        return CustomerQueryRunner(try BackedUpShop(path, self, needsHistory: needsHistory))
+        return CustomerQueryRunner(try BackedUpShop(path, configPath: value("config"), needsHistory: needsHistory))
     }
 
     private func state(at path: String) throws -> StaticShard {
@@ -71,5 +71,18 @@ extension Invocation {
             start.firstRange(of: "\"\($0)\":".utf8) != nil
         }
         return !isDump && !start.starts(with: "RFMDSNAP".utf8) && EventFileStart(file).isJSON
+    }
+}
+
+extension BackedUpShop {
+    /// Returns nil unless the command's files include a backup.
+    init?(among files: [String], _ invocation: Invocation) throws {
+        guard let path = files.first(where: BackupReader.isBackup) else { return nil }
+        if files.count > 1 { throw invocation.usageError("the backup '\(path)' cannot be combined with other files") }
+        let usable = ["config", "listen", "month", "lang", "output", "deliver"]
+        if let option = invocation.givenOptions.subtracting(usable).min() {
+            throw invocation.usageError("--\(option) does not apply to a backup")
+        }
+        try self.init(path, configPath: invocation.value("config"), needsHistory: true)
     }
 }

@@ -116,12 +116,13 @@ enum ServeCommand {
         do {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
             let files = try pending.read()
-            let sender = try ImportSender(configuration.withEdits(), invocation)
+            let options = invocation.sendingOptions(configuration)
+            let sender = try ImportSender(configuration.withEdits(), options)
             let destination = try sender.prepare(files.importer, report: printOut)
             defer { destination.live.close() }
             let comparison =
                 configuration.settings.cockpit.uploads
-                ? try? ImportComparison(files.importer, configuration, destination.live, invocation) : nil
+                ? try? ImportComparison(files.importer, configuration, destination.live, options) : nil
             try files.requireEarlierColumns(configuration.settings) { comparison }
             _ = try sender.send(files.importer, to: destination, report: printOut)
             if let comparison { logAsUpload(files, comparison, configuration.settings) }

@@ -1,0 +1,46 @@
+// Turns the options of an import into `SendingOptions`, and shows its progress on the terminal or as JSON lines.
+import Cockpit
+import Config
+import Options
+import Reporting
+import Settings
+import TextIO
+
+extension Invocation {
+    func sendingOptions(_ configuration: Configuration) -> SendingOptions {
+        var options = SendingOptions()
+        options.shop = value("shop")
+        options.fitsFirst = flags.contains("fit")
+        options.announces = flags.contains("announce")
+        options.progress = importProgress()
+        options.configOption = configOption
+        let isServe = installation(configuration.settings).isServe
+        options.startCommand = isServe ? startCommand(configuration.settings) : "rfmd run\(configOption)"
+        return options
+    }
+
+    /// On Kafka, reading the state needs further permissions and the snapshots, so only --compare does it.
+    func importMayReadState(_ configuration: Configuration) -> Bool {
+        let sendsLocally = flags.contains("send") && !flags.contains("dry-run") && configuration.settings.data != nil
+        return sendsLocally || flags.contains("compare")
+    }
+
+    func importProgress() -> ImportProgress {
+        var progress = ImportProgress()
+        if printsImportAsJSON {
+            progress.show = { stage, table, rows, total in
+                ImportJSON.print("progress") { json in
+                    json.string("stage", stage.rawValue)
+                    if let table { json.string("table", table) }
+                    json.number("rows", Int64(rows))
+                    if let total { json.number("total", Int64(total)) }
+                }
+            }
+        } else {
+            let line = ProgressLine()
+            progress.show = { stage, table, rows, _ in line.update(table ?? stage.rawValue, rows) }
+            progress.end = line.end
+        }
+        return progress
+    }
+}
