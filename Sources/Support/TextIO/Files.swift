@@ -32,3 +32,8 @@ package func resolvedPath(_ path: String) -> String? {
     defer { free(resolved) }
     return String(cString: resolved)
 }
+
+/// Symbolic links stay, because their targets may change before a suggested command is run.
+package func absolutePath(_ path: String) -> String {
+    path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)"
+}

@@ -154,3 +154,12 @@ extension RestoreSource.Snapshots {
         self = isExact ? .ignored : folder.map(Self.inFolder) ?? .newest
     }
 }
+
+extension RestoreCommand {
+    /// Plans `rfmd restore` without a file, and changes nothing. Returns nil if there is nothing to restore.
+    static func rehearse(_ configuration: Configuration) throws -> RestorePlan? {
+        let ports = try LiveRestorePorts(configuration)
+        let source = try RestoreSource(configuration, ports.options)
+        return try source.restore(nil) { try Restore(ports.options, ports, open: $0) }?.plan
+    }
+}

@@ -46,11 +46,6 @@ struct OperatorCommands: Sendable {
         return "printf '\\nRFMD_OPTS=--rebuild\\n' >> \(environmentFile); systemctl reset-failed \(unit); "
             + "systemctl restart \(unit); sed -i '/^RFMD_OPTS=--rebuild$/d' \(environmentFile)"
     }
-}
-
-/// Symbolic links stay, because their targets may change before a suggested command is run.
-private func absolutePath(_ path: String) -> String {
-    path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)"
 
     /// Gives the commands the secrets that the service has.
     mutating func useService(units: [String], hasCredentials: Bool, hasEnvironmentFile: Bool) {

@@ -10,7 +10,7 @@ extension TableSelection {
         if let role = choices.role(of: table) { return role == .paymentsInCents ? column : nil }
         guard table.hasOnlyWholeNumbers(in: column), table.sample.compactMap({ Int($0[column]) }).mostly({ $0 >= 500 }),
             currency.flatMap(Currencies.exponent) != 0,
-            !MoneyParser.mentionsUnit(table.columns[column].text)
+            !CellCurrency.mentionsUnit(table.columns[column].text)
         else { return nil }
         throw choices.refusal(
             table,

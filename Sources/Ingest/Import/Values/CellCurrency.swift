@@ -12,8 +12,21 @@ enum CellCurrency {
             text.utf8.split { !(0x41...0x5A).contains($0 & ~0x20) }.filter { $0.count == 3 }
                 .map { String(decoding: $0, as: UTF8.self) }.filter { Currencies.exponent($0) != nil })
         // `EUR cents` and `USD 1000` name a fraction or a multiple of the currency, not the currency itself.
-        guard codes.count == 1, !text.contains(where: \.isNumber), !MoneyParser.mentionsUnit(text) else { return nil }
+        guard codes.count == 1, !text.contains(where: \.isNumber), !mentionsUnit(text) else { return nil }
         return Array(codes)
+    }
+
+    static let minorUnitWords: Set<String> = ["cents", "cent", "minor", "pence", "centimes", "分"]
+
+    static let wordsForThousand: Set<String> = [
+        "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
+    ]
+
+    /// Returns whether the text mentions minor units or thousands.
+    static func mentionsUnit(_ text: String) -> Bool {
+        ColumnName.normalised(text).split(separator: " ").map(String.init).contains {
+            minorUnitWords.contains($0) || wordsForThousand.contains($0)
+        }
     }
 
     /// Returns the code that ends a name such as `Total (EUR)` or `amount_usd`. A code that is also a word, as in

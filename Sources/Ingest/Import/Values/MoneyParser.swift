@@ -36,7 +36,7 @@ final class MoneyParser {
         (self.ledger, self.table, self.column, self.preferred) = (ledger, table, column, preferred)
         self.separators = separators
         isInMinorUnits = table.columns.map {
-            $0.normalised.split(separator: " ").contains { MoneyParser.minorUnitWords.contains(String($0)) }
+            $0.normalised.split(separator: " ").contains { CellCurrency.minorUnitWords.contains(String($0)) }
         }
         impliedZeros = table.columns.map(MoneyParser.impliedZeros(of:))
         headerCodes = table.columns.map { CellCurrency.code(in: $0).map { [$0] } ?? [] }
@@ -51,7 +51,7 @@ final class MoneyParser {
         // `Umsatz (in Tsd.)`, but not `Price (per thousand)`.
         let inside = name.text.split(separator: "(").dropFirst().first?.prefix { $0 != ")" }
         let words = ColumnName.normalised(String(inside ?? "")).split(separator: " ").filter { $0 != "in" }
-        if let first = words.first, wordsForThousand.contains(String(first)),
+        if let first = words.first, CellCurrency.wordsForThousand.contains(String(first)),
             !words.contains(where: { $0.hasPrefix("sep") })
         {
             return 3
@@ -59,19 +59,8 @@ final class MoneyParser {
         return name.text.contains("万元") || name.text.contains("万円") || name.text.contains("萬元") ? 4 : nil
     }
 
-    /// Returns whether the text mentions minor units or thousands.
-    static func mentionsUnit(_ text: String) -> Bool {
-        ColumnName.normalised(text).split(separator: " ").map(String.init).contains {
-            minorUnitWords.contains($0) || wordsForThousand.contains($0)
-        }
-    }
-
-    private static let minorUnitWords: Set<String> = ["cents", "cent", "minor", "pence", "centimes", "分"]
     private static let unitsOfThousands: Set<String> = [
         "teur", "tchf", "tusd", "keur", "kusd", "kgbp", "kchf",
-    ]
-    private static let wordsForThousand: Set<String> = [
-        "tsd", "thousand", "thousands", "tausend", "milliers", "migliaia", "tys", "тыс",
     ]
 
     /// Begins a row and returns the value of its currency column, or -1 if there is none. The table's default is

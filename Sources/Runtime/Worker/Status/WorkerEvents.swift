@@ -113,3 +113,14 @@ package enum WorkerEnding: Sendable, Equatable {
     /// A replayed batch differs from the committed one, which is a bug.
     case defect(String)
 }
+
+extension RecoveryPoint {
+    package var logText: String {
+        switch self {
+        case .newGenesis: "new genesis"
+        case .genesis: "genesis"
+        case .snapshot(let batch): "snapshot of batch \(batch)"
+        case .memory(let batch): "memory, batch \(batch)"
+        }
+    }
+}

@@ -37,23 +37,4 @@ package struct FollowerLog: Sendable {
             }
         }
     }
-
-    var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
-        { [logger] level, facility, text in
-            logger.log(
-                level <= 4 ? .warning : .debug, .librdkafka, "librdkafka", [("facility", facility), ("text", text)],
-                id: "librdkafka \(facility)")
-        }
-    }
-}
-
-extension RecoveryPoint {
-    var logText: String {
-        switch self {
-        case .newGenesis: "new genesis"
-        case .genesis: "genesis"
-        case .snapshot(let batch): "snapshot of batch \(batch)"
-        case .memory(let batch): "memory, batch \(batch)"
-        }
-    }
 }

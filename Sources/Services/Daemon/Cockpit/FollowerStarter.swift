@@ -3,6 +3,7 @@
 import Cockpit
 import Config
 import Reporting
+import Telemetry
 import Worker
 
 package final class FollowerStarter {
@@ -16,7 +17,8 @@ package final class FollowerStarter {
     private static let retryIntervalMilliseconds: Int64 = 1_000
 
     package init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
-        let client = configuration.brokers(instance: "\(configuration.instance)-cockpit", onLog: log.librdkafkaHandler)
+        let client = configuration.brokers(
+            instance: "\(configuration.instance)-cockpit", onLog: log.logger.librdkafkaHandler)
         setup = FollowerSetup(
             configuration: configuration, client: client, reportFolder: reportFolder, observe: { log.observe($0) })
         partitionCounter = TopicPartitionCounter(client)

@@ -71,7 +71,7 @@ package final class DeliveryService: Sendable {
         self.folder = folder
         lock = try SenderLock(folder)
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-deliver", onLog: FollowerLog(logger: logger).librdkafkaHandler)
+            instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler)
         (self.client, self.logger) = (client, logger)
         startupKeys = DeliveryService.startupKeys(configuration)
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }

@@ -25,7 +25,7 @@ extension FeedPorts {
     /// partition count of each topic. Without it, the feed asks the brokers.
     init(_ configuration: Configuration, cockpitFeed: String, _ logger: Logger, counts: [String: Int32]? = nil) {
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-\(cockpitFeed)", onLog: FollowerLog(logger: logger).librdkafkaHandler)
+            instance: "\(configuration.instance)-\(cockpitFeed)", onLog: logger.librdkafkaHandler)
         let (name, clock, counter) = (client.instance, TrustedClock(), TopicPartitionCounter(client))
         self.init(
             source: { try client.consumer(name: name, prefetch: .init(followedPartitions: $0), clock: clock) },

@@ -86,7 +86,7 @@ package final class ReceiverProcess {
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-receive", onLog: FollowerLog(logger: logger).librdkafkaHandler)
+            instance: "\(configuration.instance)-receive", onLog: logger.librdkafkaHandler)
         let watcher = watchTopics(client, readyFields: fields)
         defer { watcher.requestStop() }
         let forwarder = spool.map { forward($0, to: client) }
