@@ -1,5 +1,5 @@
 // swift-tools-version: 6.2
-// rfmd's targets and the dependencies between them (docs/ARCHITECTURE.md draws the same graph).
+// rfmd's targets and the dependencies between them (docs/ARCHITECTURE.md describes them).
 import PackageDescription
 
 /// The Makefile sets this for the optimised build (docs/development/testing.md).
@@ -83,86 +83,190 @@ let package = Package(
         // Core: the pure, deterministic code that decides customers' tiers and churn warnings.
         library("Core/Model", ["CXXHash"], optimised),
         library("Core/Rules", ["Model"], optimised),
-        library("Core/Engine", ["Model", "Rules", "CXXHash", "CMemory"], optimised),
-        library("Core/Codec", ["Model", "Rules", "CSimdJSON", "CSodium"], optimised),
+        library("Core/Engine", ["CMemory", "CXXHash", "Model", "Rules"], optimised),
+        library("Core/Codec", ["CSimdJSON", "CSodium", "Model", "Rules"], optimised),
 
-        // Ingest: turns records and files of any shape into native events.
-        library("Ingest/Intake", ["Model", "Codec", "CSimdJSON", "CSodium"], optimised),
-        library(
-            "Ingest/Import", ["CUchardet", "CZip", "CZlib", "CExpat", "CFreeXL", "Model", "Codec", "Intake"],
-            optimised),
-        library("Ingest/Registry", ["CCurl", "Model", "Intake", "HTTPClient"]),
-
-        // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
-        library("Runtime/Worker", ["CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake"], optimised),
-        library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "CThread", "Model", "Worker"]),
-        library("Runtime/LocalLog", ["Model", "Worker", "Disk", "SQLite"], optimised),
-        library("Runtime/SnapshotStore", ["CZstd", "Model", "Worker", "Disk"]),
-
-        // Serve: answers queries about customers, and delivers their events.
-        library("Insight/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
-        library("Deliver/Feed", ["Model", "Codec", "Intake", "Worker"]),
-        library(
-            "Operations/Backup", ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed"]),
-        library("Insight/History", ["SQLite", "Disk"]),
-        library(
-            "Insight/Reporting",
-            ["Model", "Rules", "Engine", "Codec", "Intake", "Worker", "History", "Assets", "Analysis", "Feed"]),
-        library(
-            "Insight/Cockpit",
-            [
-                "CSodium", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "HTTPServer", "History", "Assets",
-                "Analysis", "Reporting", "Disk",
-            ],
-            assets: ["openapi.json"]),
-        library(
-            "Deliver/Delivery",
-            [
-                "CCrypto", "CPostgres", "CSodium", "CZlib", "Model", "Rules", "Codec", "Intake", "Worker", "HTTPClient",
-                "History", "Feed",
-            ]),
-
-        // Support: logs, metrics, HTTP, durable and embedded files. This layer knows nothing about customers.
+        // Support: threads, processes, files, logs and HTTP. This layer knows nothing about customers.
         library("Support/Assets", ["CAssets"]),
         library("Support/Disk", []),
         library("Support/SQLite", ["CSQLite"]),
+        library("Support/Threads", ["CThread"], optimised),
+        library("Support/TextIO", ["Model", "Disk"]),
+        library("Support/Processes", ["CMemory", "CThread", "Model", "Threads", "TextIO"]),
         library("Support/Telemetry", ["CSystemd", "Model"]),
         library("Support/HTTPServer", ["CMicroHTTPD", "CThread"]),
-        library("Support/HTTPClient", ["CCurl", "Model"]),
+        library("Support/HTTPClient", ["CCurl", "Model", "Threads"]),
 
-        // App: the configuration, the commands and the executable.
+        // Ingest: turns webhooks, records and files of any shape into native events.
+        library("Ingest/Intake", ["CSimdJSON", "Model", "Codec"], optimised),
+        library("Ingest/Webhooks", ["CCrypto", "CSodium", "CZlib", "Codec", "Intake"]),
+        library(
+            "Ingest/Tables", ["CExpat", "CFreeXL", "CUchardet", "CZip", "CZlib", "Model", "Codec", "Intake"], optimised),
+        library("Ingest/Import", ["Model", "Codec", "Intake", "Tables"], optimised),
+        library("Ingest/Registry", ["CCurl", "Model", "HTTPClient", "Intake"]),
+
+        // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
+        library("Runtime/Worker", ["CMemory", "Model", "Rules", "Engine", "Codec", "Threads", "Intake"], optimised),
+        library("Runtime/KafkaTransport", ["CRDKafka", "CThread", "Model", "Threads", "Worker"]),
+        library("Runtime/LocalLog", ["Model", "Disk", "SQLite", "Threads", "Worker"], optimised),
+        library("Runtime/SnapshotStore", ["CZstd", "Model", "Disk", "Threads", "Worker"]),
+
+        // Deliver: follows rfmd's events, and sends them to other systems.
+        library("Deliver/Feed", ["Model", "Codec", "Threads", "Intake", "Worker"]),
+        library(
+            "Deliver/Delivery",
+            [
+                "CPostgres", "Model", "Rules", "Codec", "SQLite", "Threads", "HTTPClient", "Intake", "Webhooks",
+                "Worker", "Feed",
+            ]),
+
+        // Insight: answers questions about customers.
+        library("Insight/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
+        library("Insight/History", ["Disk", "SQLite"]),
+        library(
+            "Insight/Reporting",
+            [
+                "Model", "Rules", "Engine", "Codec", "Assets", "Threads", "Intake", "Worker", "Feed", "Analysis",
+                "History",
+            ]),
+        library(
+            "Insight/Cockpit",
+            [
+                "CSodium", "Model", "Rules", "Engine", "Codec", "Assets", "Disk", "Threads", "HTTPServer", "Intake",
+                "Worker", "Analysis", "History", "Reporting",
+            ], assets: ["openapi.json"]),
+
+        // Config: reads the configuration file, and compiles it.
         library("Config/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
-        library("CLI/Options", ["CGetopt", "Model"], cold),
-        library("CLI/Demo", ["Model", "Worker"]),
-        library("Support/TextIO", ["Model", "Disk"]),
         library(
             "Config/Config",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "LocalLog", "Registry",
-                "HTTPServer",
-                "HTTPClient", "Settings", "Analysis", "Delivery", "TextIO",
+                "Model", "Rules", "Engine", "Codec", "TextIO", "HTTPServer", "HTTPClient", "Intake", "Webhooks",
+                "Registry", "Worker", "KafkaTransport", "LocalLog", "Delivery", "Analysis", "Settings",
             ], cold),
+
+        // Operations: the jobs that a command or a service does to a shop.
+        library(
+            "Operations/Backup",
+            ["Model", "Rules", "Engine", "Codec", "Threads", "Intake", "Worker", "SnapshotStore", "Feed"]),
         library(
             "Operations/Offline",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Registry", "History",
-                "Reporting", "Cockpit", "Settings", "Analysis", "TextIO", "Config",
+                "Model", "Rules", "Engine", "Codec", "Threads", "TextIO", "Intake", "Registry", "Worker",
+                "SnapshotStore", "Analysis", "History", "Reporting", "Cockpit", "Settings", "Config",
+            ]),
+        library(
+            "Operations/Folders",
+            [
+                "Model", "Codec", "Disk", "SQLite", "Threads", "TextIO", "Processes", "Telemetry", "Intake", "Worker",
+                "SnapshotStore", "Feed", "Delivery", "History", "Reporting", "Cockpit", "Settings", "Config", "Backup",
+            ]),
+        library(
+            "Operations/Topics",
+            [
+                "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "Intake", "Worker", "SnapshotStore",
+                "Settings", "Config", "Offline", "Folders",
+            ]),
+        library(
+            "Operations/DeadLetters",
+            ["Model", "Codec", "Threads", "TextIO", "Intake", "Worker", "Delivery", "Offline"]),
+        library(
+            "Operations/Repairs",
+            [
+                "Model", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Intake", "Worker", "LocalLog",
+                "SnapshotStore", "Delivery", "Settings", "Config", "Backup", "Offline", "Folders", "Topics",
+                "DeadLetters",
+            ]),
+        library(
+            "Operations/Refits",
+            ["Model", "Rules", "Codec", "Threads", "TextIO", "Intake", "Worker", "Settings", "Config", "Offline"]),
+        library(
+            "Operations/ImportSending",
+            [
+                "Model", "Rules", "Engine", "Codec", "Threads", "TextIO", "Intake", "Tables", "Import", "Worker",
+                "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup", "Offline",
+                "Topics", "DeadLetters", "Refits",
+            ]),
+        library(
+            "Operations/Setup",
+            [
+                "Model", "Rules", "Codec", "Disk", "Threads", "TextIO", "Processes", "Intake", "Webhooks", "Tables",
+                "Import", "Worker", "Delivery", "Settings", "Config", "Offline", "Topics",
+            ]),
+        library(
+            "Operations/Queries",
+            [
+                "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry",
+                "HTTPServer", "HTTPClient", "Intake", "Worker", "SnapshotStore", "Analysis", "History", "Reporting",
+                "Cockpit", "Settings", "Config", "Backup", "Repairs",
+            ]),
+        library(
+            "Operations/Identity",
+            [
+                "Model", "Engine", "Codec", "SQLite", "Threads", "TextIO", "HTTPServer", "Intake", "Worker",
+                "KafkaTransport", "LocalLog", "SnapshotStore", "Delivery", "Settings", "Config", "Backup", "Offline",
+                "Folders", "Queries",
+            ]),
+
+        // Services: the four programs that keep running, and `rfmd serve`, which supervises them.
+        library(
+            "Services/Hosting",
+            [
+                "Model", "Codec", "Threads", "TextIO", "Processes", "Telemetry", "HTTPServer", "HTTPClient", "Intake",
+                "Worker", "KafkaTransport", "Feed", "Delivery", "Reporting", "Cockpit", "Settings", "Config",
+            ]),
+        library(
+            "Services/Receiver",
+            [
+                "Model", "Disk", "Threads", "Processes", "Telemetry", "HTTPServer", "Webhooks", "Worker", "LocalLog",
+                "Feed", "Settings", "Config", "Backup", "Hosting",
             ]),
         library(
             "Services/Daemon",
             [
-                "CMemory", "CThread", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport",
-                "LocalLog", "SnapshotStore", "Registry", "Telemetry", "HTTPServer", "HTTPClient", "History",
-                "Reporting", "Cockpit", "Settings", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Backup",
-                "Disk",
+                "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry",
+                "HTTPServer", "Intake", "Registry", "Worker", "LocalLog", "SnapshotStore", "Feed", "Reporting",
+                "Settings", "Config", "Backup", "Folders", "Topics", "Hosting",
+            ]),
+        library(
+            "Services/SenderService",
+            [
+                "Model", "Rules", "Codec", "SQLite", "Threads", "Processes", "Telemetry", "HTTPServer", "Intake",
+                "Worker", "Feed", "Delivery", "History", "Reporting", "Settings", "Config", "Folders", "Hosting",
+            ]),
+        library(
+            "Services/CockpitService",
+            [
+                "Model", "Rules", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry", "HTTPServer",
+                "Intake", "Worker", "LocalLog", "Feed", "Delivery", "Analysis", "History", "Reporting", "Cockpit",
+                "Settings", "Config", "Folders", "Topics", "Queries", "Hosting",
+            ]),
+        library(
+            "Services/Supervisor",
+            [
+                "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
+                "Cockpit", "Settings", "Config", "Folders", "Hosting", "Receiver", "Daemon", "SenderService",
+                "CockpitService",
+            ]),
+
+        // CLI: parses arguments and prints.
+        library("CLI/Options", ["CGetopt", "Model"], cold),
+        library(
+            "CLI/Demo",
+            [
+                "Model", "Rules", "Engine", "Codec", "Threads", "TextIO", "Telemetry", "HTTPServer", "Intake",
+                "Webhooks", "Worker", "LocalLog", "SnapshotStore", "Delivery", "Analysis", "Settings", "Config",
+                "Topics", "Setup", "Daemon",
             ]),
         library(
             "CLI/Commands",
             [
-                "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker", "KafkaTransport", "LocalLog",
-                "SnapshotStore", "Telemetry", "HTTPServer", "HTTPClient", "History", "Reporting", "Cockpit", "Settings",
-                "Options", "Demo", "Bench", "Analysis", "Delivery", "Feed", "TextIO", "Config", "Offline", "Daemon",
-                "Backup", "Disk",
+                "Model", "Rules", "Engine", "Codec", "Disk", "SQLite", "Threads", "TextIO", "Processes", "Telemetry",
+                "HTTPServer", "Intake", "Webhooks", "Tables", "Import", "Worker", "LocalLog", "SnapshotStore", "Feed",
+                "Delivery", "Analysis", "History", "Reporting", "Cockpit", "Settings", "Config", "Backup", "Offline",
+                "Folders", "Topics", "DeadLetters", "Repairs", "Refits", "ImportSending", "Setup", "Queries",
+                "Identity", "Hosting", "Receiver", "Daemon", "SenderService", "CockpitService", "Supervisor", "Options",
+                "Demo", "Bench",
             ]),
         executable("CLI/rfmd", ["Commands"]),
 
@@ -170,13 +274,14 @@ let package = Package(
         library(
             "Tools/Bench",
             [
-                "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Worker", "KafkaTransport",
-                "SnapshotStore", "HTTPServer", "HTTPClient", "Reporting", "Cockpit", "Analysis", "History", "Delivery",
-                "Feed", "Intake",
+                "CCurl", "CMemory", "CRDKafka", "Model", "Rules", "Engine", "Codec", "Threads", "HTTPServer",
+                "HTTPClient", "Intake", "Webhooks", "Worker", "KafkaTransport", "SnapshotStore", "Feed", "Delivery",
+                "Analysis", "History", "Reporting", "Cockpit",
             ]),
         library(
             "Tools/Simulator",
-            ["CFiber", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Backup"], optimised),
+            ["CFiber", "Model", "Rules", "Engine", "Codec", "Threads", "Intake", "Worker", "SnapshotStore", "Backup"],
+            optimised),
         executable("Tools/rfmd-simulate", ["Simulator"]),
 
         // C: module maps for Debian's libraries, and rfmd's own small amount of C and C++.
@@ -214,7 +319,8 @@ let package = Package(
         // The contract that Kafka, the embedded log and the simulated ports must all fulfil. Ports are a worker's
         // interfaces to its topics and to disk.
         .target(
-            name: "PortContract", dependencies: ["Model", "Worker"], path: "Tests/PortContract", swiftSettings: strict),
+            name: "PortContract", dependencies: ["Model", "Worker", "Threads"], path: "Tests/PortContract",
+            swiftSettings: strict),
         // A slow and obviously correct reference implementation of the rules.
         .target(
             name: "SlowRules", dependencies: ["Model", "Rules", "TestSupport"], path: "Tests/SlowRules",
@@ -225,22 +331,23 @@ let package = Package(
             dependencies: [
                 "Config", "Commands", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker",
                 "SnapshotStore", "Settings", "Options", "Analysis", "Delivery", "HTTPClient", "Reporting", "Cockpit",
-                "History", "KafkaTransport", "Backup", "SlowRules", "TestSupport",
+                "History", "KafkaTransport", "Backup", "SlowRules", "TestSupport", "Threads", "Webhooks", "Tables",
+                "DeadLetters",
             ], path: "Tests/Fuzzing", swiftSettings: strict),
         .target(name: "CFuzzer", path: "Tests/CFuzzer"),
         .executableTarget(
             name: "rfmd-fuzz", dependencies: ["CFuzzer", "Fuzzing"], path: "Tests/rfmd-fuzz", swiftSettings: strict),
-        tests("FuzzingTests", ["Config", "Codec", "Fuzzing", "Intake", "Model", "Worker", "TestSupport"]),
+        tests("FuzzingTests", ["Config", "Codec", "Fuzzing", "Intake", "Model", "Worker", "TestSupport", "Threads"]),
         tests("AssetsTests", ["Assets", "TestSupport"]),
         tests("ModelTests", ["Model", "TestSupport"]),
         tests(
             "SnapshotStoreTests",
-            ["SnapshotStore", "CZstd", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport"]),
+            ["SnapshotStore", "Model", "Rules", "Engine", "Codec", "Worker", "PortContract", "TestSupport", "Threads"]),
         tests(
             "BackupTests",
             [
-                "Backup", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "Feed",
-                "ShopSupport", "TestSupport",
+                "Backup", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "SnapshotStore", "ShopSupport",
+                "TestSupport", "Threads",
             ]),
         tests("TelemetryTests", ["Telemetry", "Model"]),
         tests("HTTPServerTests", ["HTTPServer", "TestSupport"]),
@@ -248,11 +355,11 @@ let package = Package(
             "CockpitTests",
             [
                 "Analysis", "Reporting", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model",
-                "Rules", "ShopSupport", "TestSupport", "Worker", "Feed",
+                "Rules", "ShopSupport", "TestSupport", "Worker", "Feed", "Threads",
             ]),
         tests("SystemdTests", ["TestSupport"]),
-        tests("DemoTests", ["Demo", "LocalLog", "Worker", "TestSupport"]),
-        tests("LocalLogTests", ["LocalLog", "Disk", "Model", "SQLite", "Worker", "PortContract", "TestSupport"]),
+        tests("DemoTests", ["Demo", "LocalLog", "Worker", "TestSupport", "Threads"]),
+        tests("LocalLogTests", ["LocalLog", "SQLite", "Worker", "PortContract", "TestSupport", "Threads"]),
         .systemLibrary(name: "CRDKafkaMock", path: "Tests/CRDKafkaMock"),
         tests("KafkaTransportTests", ["CRDKafka", "CRDKafkaMock", "KafkaTransport", "Worker", "TestSupport"]),
         tests("SchemaTests", ["Codec", "TestSupport"]),
@@ -262,31 +369,36 @@ let package = Package(
         tests(
             "IntakeTests",
             [
-                "Config", "Offline", "Commands", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Import",
-                "LocalLog", "Options", "TestSupport",
+                "Config", "Offline", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Import", "LocalLog",
+                "Options", "TestSupport", "Threads", "ImportSending", "Setup",
             ]),
-        tests("ImportTests", ["Import", "Intake", "Codec", "Model", "TestSupport"]),
+        tests("ImportTests", ["Import", "Intake", "Model", "TestSupport", "Tables"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "ShopSupport", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
-        tests("WorkerTests", ["Bench", "Worker", "Intake", "Codec", "Rules", "Model", "TestSupport"]),
+        tests(
+            "WorkerTests", ["Bench", "Worker", "Intake", "Codec", "Rules", "Model", "TestSupport", "Engine", "Threads"]),
         tests(
             "SettingsTests",
             [
                 "Config", "Commands", "Analysis", "CRDKafka", "Settings", "Codec", "Engine", "Rules", "Model",
-                "Delivery", "TestSupport",
+                "Delivery", "TestSupport", "Setup",
             ]),
         tests(
             "DaemonTests",
             [
                 "TextIO", "Config", "Offline", "Daemon", "Commands", "Analysis", "Reporting", "Cockpit", "Codec",
                 "HTTPServer", "KafkaTransport", "Model", "Options", "Rules", "Settings", "Telemetry", "Worker",
-                "Delivery", "History", "Intake", "LocalLog", "TestSupport",
+                "Delivery", "History", "Intake", "LocalLog", "TestSupport", "Engine", "Threads", "Processes",
+                "Webhooks", "SnapshotStore", "Backup", "Folders", "Topics", "DeadLetters", "Repairs", "Refits",
+                "ImportSending", "Setup", "Queries", "Identity", "Hosting", "Receiver", "SenderService",
+                "CockpitService", "Supervisor",
             ]),
         tests(
             "DeliveryTests",
             [
-                "Config", "Daemon", "Commands", "Delivery", "History", "HTTPClient", "HTTPServer", "Intake", "Model",
-                "Rules", "Settings", "Telemetry", "Worker", "Feed", "TestSupport",
+                "Config", "Commands", "Delivery", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Rules",
+                "Settings", "Telemetry", "Worker", "Feed", "TestSupport", "Codec", "Threads", "Webhooks",
+                "SnapshotStore", "Backup", "Folders", "Setup", "SenderService",
             ]),
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Config", "Settings", "Codec", "Rules", "Model", "TestSupport"]),
@@ -296,13 +408,14 @@ let package = Package(
             "SimulatorTests",
             [
                 "Simulator", "rfmd-simulate", "Model", "Rules", "Engine", "Codec", "Worker", "SnapshotStore",
-                "PortContract", "TestSupport",
+                "PortContract", "TestSupport", "Intake",
             ]),
         tests(
             "BrokerTests",
             [
                 "CRDKafka", "Model", "Rules", "Engine", "Codec", "Intake", "Worker", "KafkaTransport", "SnapshotStore",
                 "Bench", "Config", "Settings", "Reporting", "Cockpit", "PortContract", "TestSupport", "LocalLog",
+                "Threads",
             ]),
     ],
     cxxLanguageStandard: .cxx17

@@ -4,6 +4,7 @@ import Engine
 import Model
 import SnapshotStore
 import Testing
+import Threads
 import Worker
 
 @testable import Backup

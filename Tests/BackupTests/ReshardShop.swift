@@ -5,6 +5,7 @@ import Model
 import Rules
 import SnapshotStore
 import Testing
+import Threads
 import Worker
 
 @testable import Engine

@@ -3,6 +3,7 @@ import Codec
 import Engine
 import Model
 import Testing
+import Threads
 import Worker
 
 @testable import Backup

@@ -6,6 +6,7 @@ import Model
 import Settings
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 /// A daemon with editing on, and the configuration of its sender.

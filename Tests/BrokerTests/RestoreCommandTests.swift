@@ -4,6 +4,7 @@ import Foundation
 import Model
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 private final class Shop: ProcessShop {

@@ -6,6 +6,7 @@ import History
 import Model
 import Rules
 import Testing
+import Threads
 import Worker
 
 @testable import Cockpit

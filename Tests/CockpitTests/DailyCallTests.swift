@@ -9,6 +9,7 @@ import Rules
 import ShopSupport
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import Cockpit

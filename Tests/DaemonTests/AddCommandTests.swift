@@ -6,8 +6,10 @@ import Model
 import Settings
 import TestSupport
 import Testing
+import Webhooks
 
 @testable import Commands
+@testable import Processes
 
 @Suite struct AddCommandTests {
     private static let initial = """

@@ -5,8 +5,8 @@ import HTTPServer
 import TestSupport
 import Testing
 
-@testable import Commands
 @testable import Offline
+@testable import Queries
 
 #if SLOW_TESTS
 @Suite struct BacktestRouteTests {

@@ -14,6 +14,7 @@ import Testing
 import Worker
 
 @testable import Commands
+@testable import Identity
 
 @Suite struct BackupReadingTests {
     private static let time: Int64 = 1_750_000_000_000

@@ -6,8 +6,8 @@ import Settings
 import Testing
 import Worker
 
-@testable import Commands
 @testable import Config
+@testable import Setup
 
 @Suite struct DowngradesTopicTests {
     private static let grace = "{ name: vip, grace: 7d, rungs: [{ name: all }] }"

@@ -1,7 +1,6 @@
 // Tests /v1/edits with the real compiler, a replayed shop and a log of edits in memory.
 import Analysis
 import Codec
-import Config
 import Foundation
 import HTTPServer
 import History
@@ -15,7 +14,7 @@ import Testing
 import Worker
 
 @testable import Cockpit
-@testable import Daemon
+@testable import Config
 @testable import Reporting
 
 final class EditedShop: RuleEditor {

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import Queries
 
 @Suite struct EverydayWordsTests {
     private let folder: TemporaryFolder

@@ -3,7 +3,7 @@ import KafkaTransport
 import Model
 import Testing
 
-@testable import Commands
+@testable import Identity
 
 @Suite struct IDMatcherTests {
     @Test(arguments: [

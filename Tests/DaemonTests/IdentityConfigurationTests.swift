@@ -7,9 +7,9 @@ import Settings
 import Testing
 import Worker
 
-@testable import Commands
 @testable import Config
 @testable import Offline
+@testable import Setup
 
 @Suite struct IdentityConfigurationTests {
     private func load(_ text: String, input: String = "") throws -> Configuration {

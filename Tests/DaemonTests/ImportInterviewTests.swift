@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Commands
+@testable import ImportSending
 @testable import Options
 
 @Suite struct ImportInterviewTests {

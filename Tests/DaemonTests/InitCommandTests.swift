@@ -12,6 +12,7 @@ import TextIO
 @testable import Commands
 @testable import Config
 @testable import Offline
+@testable import Setup
 
 @Suite struct InitCommandTests {
     private let folder: TemporaryFolder

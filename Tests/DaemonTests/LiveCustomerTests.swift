@@ -5,8 +5,9 @@ import Settings
 import TestSupport
 import Testing
 
-@testable import Commands
 @testable import Config
+@testable import Identity
+@testable import Queries
 
 @Suite struct LiveCustomerTests {
     /// The wording of a problem may change, so only the presence of its detail counts.

@@ -3,7 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Daemon
+@testable import Hosting
 
 @Suite struct MemoryLimitTests {
     private static func bytes(_ cgroups: String, _ files: [String: String]) throws -> Int {

@@ -9,10 +9,15 @@ import Synchronization
 import TestSupport
 import Testing
 
+@testable import CockpitService
 @testable import Commands
 @testable import Daemon
 @testable import Delivery
+@testable import Folders
+@testable import Hosting
 @testable import LocalLog
+@testable import Receiver
+@testable import SenderService
 @testable import Settings
 @testable import Worker
 

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Commands
 @testable import Options
+@testable import Processes
 
 @Suite struct NextStepTests {
     private let folder: TemporaryFolder

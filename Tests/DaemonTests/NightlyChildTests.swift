@@ -1,7 +1,7 @@
 // Tests how `rfmd serve` waits for a nightly job.
 import Testing
 
-@testable import Daemon
+@testable import Processes
 
 @Suite struct NightlyChildTests {
     #if SLOW_TESTS

@@ -1,15 +1,15 @@
 // Tests what becomes of an edit once the configuration file changes its object.
 import Codec
-import Config
 import Foundation
 import Model
 import Rules
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import Cockpit
-@testable import Daemon
+@testable import Config
 @testable import Reporting
 
 @Suite final class OverriddenEditTests {

@@ -8,8 +8,8 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Commands
 @testable import Config
+@testable import Setup
 
 @Suite struct PlaybookTopicsTests {
     private static let playbook = "playbooks: [{ name: p, trigger: { warning: overdue } }]\n"

@@ -6,6 +6,7 @@ import Testing
 
 @testable import Commands
 @testable import Offline
+@testable import Queries
 
 @Suite struct PostedConfigurationTests {
     private let runs: BacktestRuns

@@ -10,6 +10,7 @@ import Testing
 
 @testable import Commands
 @testable import Config
+@testable import Refits
 @testable import Worker
 
 @Suite struct RefitPolicyTests {

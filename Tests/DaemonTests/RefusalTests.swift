@@ -1,7 +1,6 @@
 // Provokes each refusal that the page translates. The page recognises them by their wording.
 import Analysis
 import Codec
-import Config
 import Foundation
 import HTTPServer
 import History
@@ -11,7 +10,7 @@ import TestSupport
 import Testing
 
 @testable import Cockpit
-@testable import Daemon
+@testable import Config
 @testable import Reporting
 
 #if SLOW_TESTS

@@ -3,7 +3,7 @@ import Daemon
 import Testing
 import Worker
 
-@testable import Commands
+@testable import Repairs
 
 @Suite struct RepairChoiceTests {
     private static let night: Int64 = 1_772_334_000_000

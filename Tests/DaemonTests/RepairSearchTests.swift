@@ -7,6 +7,7 @@ import Testing
 import Worker
 
 @testable import Daemon
+@testable import Folders
 
 @Suite final class RepairSearchTests: Sendable {
     private let rehearsals = Atomic<Int>(0)

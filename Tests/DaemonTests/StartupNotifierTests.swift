@@ -2,7 +2,7 @@
 import Telemetry
 import Testing
 
-@testable import Daemon
+@testable import Hosting
 
 @Suite struct StartupNotifierTests {
     /// The boot process waits for every service that it starts, so rfmd must not wait for brokers indefinitely.

@@ -6,7 +6,7 @@ import Testing
 import Worker
 
 @testable import Commands
-@testable import Daemon
+@testable import Processes
 
 @Suite struct StatusCommandTests {
     private let folder: TemporaryFolder

@@ -3,7 +3,7 @@ import Model
 import Testing
 import Worker
 
-@testable import Commands
+@testable import DeadLetters
 
 @Suite struct StoredDeadLetterTests {
     private func deadLetter(_ headers: [(String, String)]) -> StoredDeadLetter? {

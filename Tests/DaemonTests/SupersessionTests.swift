@@ -5,7 +5,7 @@ import Model
 import Testing
 import Worker
 
-@testable import Commands
+@testable import DeadLetters
 
 @Suite struct SupersessionTests {
     private enum Entry {

@@ -9,6 +9,7 @@ import Worker
 
 @testable import Commands
 @testable import Config
+@testable import Setup
 
 @Suite struct TagsTopicTests {
     private static let tag = "tags: [{ name: recent, when: recency < 3 }]\n"

@@ -6,7 +6,7 @@ import Rules
 import Testing
 import Worker
 
-@testable import Daemon
+@testable import Topics
 
 @Suite struct TopicPreparationTests {
     private static let outputs = OutputTopics(

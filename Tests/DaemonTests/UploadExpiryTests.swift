@@ -5,10 +5,11 @@ import Settings
 import Telemetry
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import Cockpit
-@testable import Daemon
+@testable import CockpitService
 @testable import Reporting
 
 @Suite struct UploadExpiryTests {

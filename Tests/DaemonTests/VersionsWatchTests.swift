@@ -9,8 +9,8 @@ import Telemetry
 import Testing
 import Worker
 
-@testable import Daemon
 @testable import Delivery
+@testable import SenderService
 
 @Suite struct VersionsWatchTests {
     private final class Topic: LogReader, Sendable {

@@ -4,6 +4,7 @@ import Intake
 import Testing
 
 @testable import Delivery
+@testable import Webhooks
 
 enum ChatSamples {
     static let link = "https://rfm.shop.example"

@@ -5,6 +5,7 @@ import HTTPClient
 import Testing
 
 @testable import Delivery
+@testable import Webhooks
 
 private typealias S = ChatSamples
 

@@ -4,11 +4,12 @@ import Delivery
 import Foundation
 import Rules
 import Testing
+import Webhooks
 import Worker
 
-@testable import Commands
 @testable import Config
 @testable import Settings
+@testable import Setup
 
 @Suite struct DestinationConfigurationTests {
     private static let signing = "whsec_AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8="

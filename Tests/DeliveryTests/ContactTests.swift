@@ -8,6 +8,7 @@ import Model
 import Testing
 
 @testable import Delivery
+@testable import Webhooks
 
 /// The simulated cockpit knows the customers "c0", "c1" and so on, whose addresses are "Ann0@shop.example" and so on.
 final class SimulatedCockpit {

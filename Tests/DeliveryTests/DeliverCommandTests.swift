@@ -9,8 +9,8 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Daemon
 @testable import Delivery
+@testable import SenderService
 
 @Suite struct DeliverCommandTests {
     private let folder: TemporaryFolder

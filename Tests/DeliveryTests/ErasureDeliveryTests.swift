@@ -10,6 +10,7 @@ import Testing
 
 @testable import Delivery
 @testable import Intake
+@testable import Webhooks
 
 private let (marker, day): (String, Int64) = ("marker-7f3a", 86_400_000)
 

@@ -5,9 +5,9 @@ import Telemetry
 import TestSupport
 import Testing
 
-@testable import Daemon
 @testable import Delivery
 @testable import Intake
+@testable import SenderService
 
 @Suite struct ErasureWatchTests {
     private static let marker = "marker-7f3a"

@@ -2,6 +2,7 @@
 import Delivery
 import HTTPClient
 import Testing
+import Webhooks
 
 private let eventID = "5f0c7d1e9ab34c628d10f2a7be4496d3-3-1415-7"
 private let eventTime = "2026-01-19T10:00:00.001Z"

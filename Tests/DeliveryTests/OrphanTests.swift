@@ -7,6 +7,7 @@ import Model
 import Synchronization
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import Delivery

@@ -10,8 +10,8 @@ import TestSupport
 import Testing
 
 @testable import Config
-@testable import Daemon
 @testable import Delivery
+@testable import SenderService
 @testable import Settings
 
 @Suite struct PortraitDeliveryTests {

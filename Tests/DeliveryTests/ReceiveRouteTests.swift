@@ -2,6 +2,7 @@
 import Delivery
 import Settings
 import Testing
+import Webhooks
 
 @testable import Config
 

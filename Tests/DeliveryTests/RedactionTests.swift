@@ -1,6 +1,7 @@
 // Tests that a receiver's error loses the destination's secrets, and stays readable.
 import Delivery
 import Testing
+import Webhooks
 
 @Suite struct RedactionTests {
     private func redacted(_ text: String, _ kind: KindName, url: String) -> String {

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import Delivery
+@testable import Webhooks
 
 /// Runs a sender against a simulated destination, which is a webhook by default. The clock advances only while the
 /// sender waits. Event number n has the id "n". Any other request, such as a sample, has the number -1.

@@ -9,11 +9,12 @@ import SnapshotStore
 import Telemetry
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import Commands
-@testable import Daemon
 @testable import Delivery
+@testable import Folders
 @testable import Intake
 
 @Suite struct ServiceFileTests {
@@ -234,7 +235,7 @@ import Worker
 
     @Test func everyStoreOfTheCockpitIsOnTheListThatBackupsUse() throws {
         var opened: Set<String> = []
-        let folders = ["Sources/Services/Daemon/Cockpit", "Sources/Insight/History"]
+        let folders = ["Sources/Services/CockpitService", "Sources/Insight/History"]
         for file in try folders.flatMap({ try Repository.files($0, suffixes: [".swift"]) }) {
             let paths = try Repository.text(file).matches(of: /"\\\([\w.]*folder[\w.]*\)\/(\w[\w.]*)"/)
             opened.formUnion(paths.map { String($0.1) })

@@ -3,6 +3,7 @@ import Feed
 import FoundationEssentials
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import Delivery

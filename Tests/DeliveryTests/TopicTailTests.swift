@@ -1,6 +1,7 @@
 // Tests the topic follower that the sender and the cockpit share.
 import Feed
 import Testing
+import Threads
 import Worker
 
 /// Every partition has records at offsets 0 to 2, and a transaction marker at offset 3.

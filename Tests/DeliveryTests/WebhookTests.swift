@@ -2,6 +2,7 @@
 import Delivery
 import HTTPClient
 import Testing
+import Webhooks
 
 @Suite struct WebhookTests {
     @Test func requestIsSignedWithEverySecret() {

@@ -1,6 +1,7 @@
 // Tests receiver-side verification of webhooks, using a known signature.
 import Delivery
 import Testing
+import Webhooks
 
 @Suite struct WebhookVerificationTests {
     @Test func onlyARecentUnchangedRequestWithTheRightSecretIsAuthentic() {

@@ -4,6 +4,7 @@ import Foundation
 import LocalLog
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @Suite struct DemoShopTests {

@@ -8,6 +8,7 @@ import History
 import Import
 import Model
 import Reporting
+import Tables
 import Worker
 
 extension FuzzTarget {

@@ -1,6 +1,7 @@
 // Fuzzes the display of dead letters. Anyone can write to the dead-letter topic, so arbitrary content must be safe to
 // print, both to a terminal and as JSON.
 import Commands
+import DeadLetters
 import Model
 import Worker
 

@@ -4,6 +4,7 @@ import Delivery
 import HTTPClient
 import Intake
 import Model
+import Webhooks
 
 extension FuzzTarget {
     static let events = FuzzTarget(

@@ -2,6 +2,7 @@
 import Glibc
 import Model
 import SnapshotStore
+import Threads
 import Worker
 
 /// Only one thread uses the disk, because its executors never run in the background.

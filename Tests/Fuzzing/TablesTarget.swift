@@ -4,6 +4,7 @@ import Codec
 import Import
 import Intake
 import Model
+import Tables
 import TestSupport
 
 extension FuzzTarget {

@@ -5,6 +5,7 @@ import Fuzzing
 import Intake
 import Model
 import Testing
+import Threads
 
 @testable import Worker
 

@@ -1,6 +1,7 @@
 // Tests ambiguous tables. The import refuses them, and every option suggested in the error message must work.
 import FoundationEssentials
 import Import
+import Tables
 import TestSupport
 import Testing
 

@@ -4,6 +4,7 @@ import Model
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct ConsentImportTests {
     private static let orders = "Order ID,Customer ID,Order Date,Total\n1,K1,2025-09-14,5.00\n2,K2,2025-09-15,6.00\n"

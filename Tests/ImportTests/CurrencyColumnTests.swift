@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct CurrencyColumnTests {
     private func table(_ header: String, _ first: String, _ second: String) -> String {

@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite("Customers in exported tables")
 struct CustomerTests {

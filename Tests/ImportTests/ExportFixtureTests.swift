@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Import
+@testable import Tables
 
 /// The contents of a folder's `expect.json`.
 private struct Expected: Decodable {

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct FileFormatTests {
     /// Returns the bytes to which a Python expression evaluates. `orders` is a table of 110 bytes with three orders.

@@ -7,6 +7,7 @@ import Testing
 
 @testable import Import
 @testable import Intake
+@testable import Tables
 
 @Suite struct LinkTests {
     private static let orders = """

@@ -4,6 +4,7 @@ import Model
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite("Imports alongside live records")
 struct LiveRecordsTests {

@@ -5,6 +5,7 @@ import TestSupport
 import Testing
 
 @testable import Import
+@testable import Tables
 
 final class MemoryFile: ImportFile {
     let name: String

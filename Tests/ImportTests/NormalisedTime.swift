@@ -2,6 +2,7 @@
 import Model
 
 @testable import Import
+@testable import Tables
 
 enum NormalisedTime {
     /// Returns a string such as `2025-09-14 20:12`, in UTC if the input has a zone. Returns nil if the input is not a

@@ -1,6 +1,7 @@
 // Regression tests for typical tables from shop systems, spreadsheets and people. Each was once imported incorrectly.
 import FoundationEssentials
 import Import
+import Tables
 import TestSupport
 import Testing
 

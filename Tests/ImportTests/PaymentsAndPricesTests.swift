@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite("Payments, price lists and unrelated tables")
 struct PaymentsAndPricesTests {

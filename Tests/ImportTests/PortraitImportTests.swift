@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct PortraitImportTests {
     private func read(

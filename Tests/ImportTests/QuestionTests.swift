@@ -4,6 +4,7 @@ import Model
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct QuestionTests {
     private let header = "order no,date,customer,total"

@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 struct ReadingTests {
     private static let items = """

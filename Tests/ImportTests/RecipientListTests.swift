@@ -1,6 +1,7 @@
 // Tests reading a campaign's recipient list in the formats that people commonly save it in.
 import Import
 import Model
+import Tables
 import Testing
 
 @Suite struct RecipientListTests {

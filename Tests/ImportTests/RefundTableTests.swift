@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 extension Importer {
     typealias Tables = KeyValuePairs<String, String>

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite("Several tables in one import")
 struct SeveralTablesTests {

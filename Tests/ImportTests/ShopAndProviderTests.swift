@@ -5,6 +5,7 @@ import Model
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct ShopAndProviderTests {
     /// WebToffee's layout. The first order's number is the second order's id.

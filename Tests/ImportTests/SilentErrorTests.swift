@@ -3,6 +3,7 @@ import Intake
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct SilentErrorTests {
     private func table(_ header: String, _ cells: [String]) -> String {

@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct SpendingTests {
     private let sales = ["ann 20.00", "bo 48.00"]

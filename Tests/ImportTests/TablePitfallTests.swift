@@ -2,6 +2,7 @@
 // rows.
 import Import
 import Model
+import Tables
 import TestSupport
 import Testing
 

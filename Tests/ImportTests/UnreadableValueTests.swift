@@ -4,6 +4,7 @@ import Foundation
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite("Values are understood or refused")
 struct UnreadableValueTests {

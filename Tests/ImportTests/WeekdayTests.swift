@@ -2,6 +2,7 @@
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct WeekdayTests {
     private func time(_ text: String) -> CellTime? { Array(text.utf8).withUnsafeBytes { CellTime($0) } }

@@ -1,6 +1,7 @@
 // Tests the XLSX features that change what a cell means: the date system, number formats and escaped text.
 import Foundation
 import Import
+import Tables
 import TestSupport
 import Testing
 

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Import
+@testable import Tables
 
 @Suite struct XLSTests {
     private static func bytes(_ numbers: Int...) -> [UInt8] {

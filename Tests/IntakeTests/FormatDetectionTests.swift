@@ -9,9 +9,9 @@ import TestSupport
 import Testing
 import Worker
 
-@testable import Commands
 @testable import Config
 @testable import Offline
+@testable import Setup
 
 @Suite struct FormatDetectionTests {
     private static let formats = [

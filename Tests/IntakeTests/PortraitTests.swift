@@ -9,8 +9,8 @@ import Settings
 import Testing
 import Worker
 
-@testable import Commands
 @testable import Config
+@testable import Setup
 
 @Suite struct PortraitTests {
     private static let declarations = """

@@ -3,6 +3,7 @@ import Codec
 import Model
 import Settings
 import Testing
+import Threads
 
 @testable import Config
 @testable import Intake

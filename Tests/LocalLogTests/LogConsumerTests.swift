@@ -1,6 +1,7 @@
 // Tests what the log's consumers do that the contract leaves open, because Kafka does it in another way.
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @Suite struct LogConsumerTests {

@@ -3,6 +3,7 @@ import Foundation
 import LocalLog
 import PortContract
 import TestSupport
+import Threads
 import Worker
 
 final class LogHarness: ClusterHarness {

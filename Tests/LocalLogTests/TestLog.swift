@@ -2,6 +2,7 @@
 import Foundation
 import SQLite
 import TestSupport
+import Threads
 import Worker
 
 @testable import LocalLog

@@ -1,4 +1,5 @@
 // The test environment for an implementation of `Brokers`, which Kafka and the embedded log have and the simulator lacks.
+import Threads
 import Worker
 
 package protocol ClusterHarness: BrokerHarness {

@@ -7,6 +7,7 @@ import Testing
 @testable import Commands
 @testable import Config
 @testable import Settings
+@testable import Setup
 
 @Suite struct ConfigurationSchemaTests {
     private typealias Object = [String: Any]

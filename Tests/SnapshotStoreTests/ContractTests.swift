@@ -2,6 +2,7 @@
 import Glibc
 import PortContract
 import Testing
+import Threads
 import Worker
 
 @testable import SnapshotStore

@@ -6,6 +6,7 @@ import Glibc
 import Model
 import Synchronization
 import Testing
+import Threads
 
 @testable import SnapshotStore
 @testable import Worker

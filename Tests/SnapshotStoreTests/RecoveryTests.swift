@@ -11,6 +11,7 @@ import Model
 import Rules
 import Synchronization
 import Testing
+import Threads
 
 @testable import SnapshotStore
 @testable import Worker

@@ -4,6 +4,7 @@ import Dispatch
 import Glibc
 import Model
 import Testing
+import Threads
 import Worker
 
 @testable import SnapshotStore

@@ -5,6 +5,7 @@ import Model
 import Synchronization
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import SnapshotStore

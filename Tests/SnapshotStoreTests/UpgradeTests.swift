@@ -8,6 +8,7 @@ import Glibc
 import Model
 import Rules
 import Testing
+import Threads
 
 @testable import SnapshotStore
 @testable import Worker

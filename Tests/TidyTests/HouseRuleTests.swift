@@ -8,7 +8,7 @@ import Testing
     }
 
     /// The core must be deterministic, so its callers pass in the time and any randomness.
-    @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Import"])
+    @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Tables", "Import"])
     func coreUsesNoClockRandomnessOrConcurrency(target: String) throws {
         let files = try Repository.sources(of: target).map { ($0, try Repository.text($0)) }
         #expect(!files.isEmpty)
@@ -30,7 +30,7 @@ import Testing
             "Sources/Core/Codec/Records/Base64Data.swift", "Sources/Core/Codec/Records/ProductList.swift",
             "Sources/Core/Codec/Records/PortraitDecoder.swift", "Sources/Ingest/Intake/Records/Document.swift",
             "Sources/Core/Codec/Records/FeedbackDecoder.swift",
-            "Sources/Ingest/Import/Files/", "Sources/Support/HTTPServer/",
+            "Sources/Ingest/Tables/", "Sources/Support/HTTPServer/",
             "Sources/Support/SQLite/Database.swift", "Sources/Runtime/LocalLog/",
             "Sources/Deliver/Delivery/Postgres/PostgresConnection.swift",
             "Sources/Tools/Bench/Harness/KafkaClients.swift", "Sources/Tools/Bench/Harness/TransactionalCopy.swift",

@@ -33,7 +33,9 @@ import Testing
 
     /// Returns the priority at which the daemon logs each code, using journalctl's priority names.
     private func loggedPriorities() throws -> [String: String] {
-        let daemon = try Repository.sources(of: "Daemon").map { try Repository.text($0) }.joined()
+        let daemon = try ["Sources/Services", "Sources/Operations", "Sources/Support/Telemetry"].flatMap {
+            try Repository.files($0, suffixes: [".swift"])
+        }.map { try Repository.text($0) }.joined()
         var calls: [(level: String, name: String)] = []
         for match in daemon.matches(of: /logger\.(error|warning|notice|info|debug)\(\s*\.(\w+),/) {
             calls.append((level: String(match.1), name: String(match.2)))

@@ -2,6 +2,7 @@
 // maximum age.
 import Model
 import Testing
+import Threads
 import Worker
 
 @testable import Bench

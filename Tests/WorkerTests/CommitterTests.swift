@@ -3,6 +3,7 @@
 import Codec
 import Synchronization
 import Testing
+import Threads
 
 @testable import Bench
 @testable import Worker

@@ -6,6 +6,7 @@ import Model
 import Rules
 import Synchronization
 import Testing
+import Threads
 
 @testable import Worker
 

@@ -1,10 +1,14 @@
 // `rfmd cockpit` runs the cockpit, prints a sign-in link, or manages its users and tokens.
 import Cockpit
+import CockpitService
 import Config
-import Daemon
+import Folders
 import HTTPServer
+import Hosting
 import Model
 import Options
+import Processes
+import Queries
 import TextIO
 
 enum CockpitCommand {

@@ -1,11 +1,11 @@
 // Parses the command line and runs the command that it names.
-import Cockpit
 import Config
-import Daemon
 import Engine
 import Glibc
-import Model
+import Hosting
 import Options
+import Processes
+import Receiver
 import Reporting
 import Settings
 import TextIO

@@ -1,7 +1,8 @@
 // Ends a command early with an exit code, after the reason has been printed.
 import Config
-import Daemon
 import Options
+import Processes
+import Queries
 import Settings
 import TextIO
 

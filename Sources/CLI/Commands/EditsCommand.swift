@@ -5,6 +5,7 @@ import Model
 import Options
 import Settings
 import TextIO
+import Topics
 import Worker
 
 enum EditsCommand {

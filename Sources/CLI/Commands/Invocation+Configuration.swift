@@ -2,11 +2,12 @@
 // what to do.
 import Codec
 import Config
-import Daemon
 import Glibc
 import Options
+import Processes
 import Settings
 import TextIO
+import Topics
 import Worker
 
 extension Invocation {

@@ -5,6 +5,7 @@ import Config
 import Model
 import Rules
 import Settings
+import Threads
 import Worker
 
 struct PlaybookOutlook {

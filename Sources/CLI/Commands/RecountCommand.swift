@@ -1,6 +1,7 @@
 // `rfmd recount` turns its options into a `Recount`, runs it, and says how to start the daemon again.
 import Config
 import Options
+import Repairs
 
 enum RecountCommand {
     static func run(_ invocation: Invocation) throws {

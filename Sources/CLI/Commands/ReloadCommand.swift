@@ -1,14 +1,14 @@
 // `rfmd reload` makes a running daemon, sender and receiver apply their changed configuration file.
 // The command exits once they have applied or rejected the file.
 import Config
-import Daemon
 import Glibc
+import Hosting
 import Model
 import Options
-import Settings
+import Processes
 import Telemetry
 import TextIO
-import Worker
+import Threads
 
 enum ReloadCommand {
     /// The timeout in milliseconds. It is longer than the daemon's broker timeout, and shorter than systemd's timeout

@@ -2,7 +2,6 @@
 // to Kafka. The engine reports each decision, such as a tier change, as an effect, and each effect is printed as one
 // event.
 import Analysis
-import Cockpit
 import Codec
 import Config
 import Engine
@@ -14,6 +13,8 @@ import Reporting
 import Rules
 import Settings
 import TextIO
+import Threads
+import Topics
 import Worker
 
 final class ReplayCommand {

@@ -3,11 +3,11 @@
 import Config
 import Daemon
 import Intake
-import Model
 import Offline
 import Options
 import Settings
 import TextIO
+import Topics
 import Worker
 
 enum ResumeCommand {

@@ -1,6 +1,8 @@
 // `rfmd run` loads the configuration and runs the daemon.
 import Daemon
+import Hosting
 import Options
+import Repairs
 
 enum RunCommand {
     static func run(_ invocation: Invocation) throws -> Int32 {

@@ -3,11 +3,12 @@
 import Cockpit
 import Codec
 import Config
-import Daemon
 import Glibc
 import HTTPServer
 import Model
 import Options
+import Processes
+import Queries
 import TextIO
 
 enum UserCommand {

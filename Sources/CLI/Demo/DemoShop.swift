@@ -1,6 +1,7 @@
 // The environment for `rfmd demo`: a simulated shop that produces events, and a consumer of rfmd's output.
 import Glibc
 import Model
+import Threads
 import Worker
 
 /// Runs the demo's environment. It is not thread-safe. The daemon must read `inputTopic` directly, with native records

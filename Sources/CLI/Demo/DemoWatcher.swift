@@ -1,4 +1,5 @@
 // Consumes rfmd's output topics for `rfmd demo`. It counts all events and picks a few to print.
+import Threads
 import Worker
 
 package struct DemoChanges: Equatable, Sendable {

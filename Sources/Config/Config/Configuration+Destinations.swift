@@ -9,6 +9,7 @@ import Model
 import Rules
 import Settings
 import TextIO
+import Webhooks
 import Worker
 
 package struct ConfiguredDestination: Equatable {

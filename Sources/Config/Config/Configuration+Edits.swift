@@ -2,7 +2,6 @@
 // loaded file and the edits, so all processes agree.
 import Codec
 import Model
-import Rules
 import Settings
 import Worker
 

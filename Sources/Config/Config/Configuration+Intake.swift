@@ -3,7 +3,6 @@
 // no conversion. Each shard holds one partition's customer state.
 import Codec
 import Intake
-import Rules
 import Settings
 import Worker
 

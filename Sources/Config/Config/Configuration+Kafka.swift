@@ -1,6 +1,5 @@
 // Derives the clients, consumer groups and topic names from the configuration.
 import KafkaTransport
-import LocalLog
 import Settings
 import TextIO
 import Worker

@@ -1,5 +1,4 @@
 // The embedded log of a configuration. Its inputs are rfmd's own topics too, so rfmd creates them and sets their retention.
-import Codec
 import Intake
 import LocalLog
 import Settings

@@ -1,10 +1,10 @@
 // Checks the `receive` section, and converts it into the routes of `rfmd receive`. Loading a configuration neither reads
 // a route's secrets nor looks for its input, so a route that `rfmd init` wrote and nobody uses stops no other service.
-import Delivery
 import HTTPServer
 import Intake
 import Model
 import Settings
+import Webhooks
 
 extension Configuration {
     static func checkReceive(_ receive: ReceiveSettings, _ problems: Problems) {

@@ -1,6 +1,7 @@
 // Describes one receiver of events: an entry in the configuration's `destinations` list, with its secrets loaded.
 import Codec
 import Rules
+import Webhooks
 
 package struct Destination: Sendable, Equatable {
     package enum Language: String, Sendable, CaseIterable { case en, zh }

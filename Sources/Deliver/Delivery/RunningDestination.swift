@@ -3,8 +3,9 @@
 // hold up the others.
 import Feed
 import HTTPClient
-import History
+import SQLite
 import Synchronization
+import Threads
 import Worker
 
 /// Something that an operator may want to know. No string in it contains a secret or a customer's contact details.

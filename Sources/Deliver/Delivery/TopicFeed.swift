@@ -6,6 +6,7 @@
 import Feed
 import Intake
 import Model
+import Threads
 import Worker
 
 /// The topics that a destination reads.

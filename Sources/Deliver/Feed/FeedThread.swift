@@ -1,6 +1,7 @@
 // A thread that repeats its work, such as an attempt to follow a topic, until another thread stops it.
 import Glibc
 import Synchronization
+import Threads
 import Worker
 
 package final class FeedThread: Sendable {

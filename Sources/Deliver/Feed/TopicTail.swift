@@ -1,5 +1,6 @@
 // Follows partitions without a consumer group, for a feed that stores its offsets together with its rows. Each feed
 // chooses its own start offsets, because lost records mean something different to each (decision 0060).
+import Threads
 import Worker
 
 package struct FeedPorts: Sendable {

@@ -1,6 +1,7 @@
 // The options of `rfmd import`. Each one overrides something that the importer would otherwise detect.
 import Intake
 import Model
+import Tables
 
 package struct ImportChoices: Sendable {
     /// The roles that a user can assign to a column. The raw value is the name of the option.

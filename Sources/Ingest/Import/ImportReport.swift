@@ -1,6 +1,7 @@
 // The report that shows the user how the files were interpreted: columns, orders, totals, rows that were left out, and
 // an example event.
 import Model
+import Tables
 
 extension Importer {
     package var report: String { overview(usesTopics: true) + examplesSection.sanitised }

@@ -2,6 +2,7 @@
 // this information to display the imported data.
 import Codec
 import Model
+import Tables
 
 /// The main figures of the report.
 package struct ImportHeadline {

@@ -1,4 +1,5 @@
 // Lets the user check how the amounts were read, by one worked order and by the totals that other columns would give.
+import Tables
 
 /// An order of the files with the arithmetic behind its amount.
 package struct WorkedOrder: Sendable {

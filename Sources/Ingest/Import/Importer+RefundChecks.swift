@@ -1,5 +1,6 @@
 // Checks that no table of refunds is left out unnoticed, is subtracted twice, or is read in the wrong unit.
 import Model
+import Tables
 
 extension Importer {
     /// The rows of one table of refunds that have amounts, by the ledger index of the order that they name.

@@ -2,6 +2,7 @@
 // whose items give the value of a returned item.
 import Codec
 import Model
+import Tables
 
 extension Importer {
     func readRefunds(_ refundTables: [Table], beside orders: [TableEvidence]) throws(Refusal) {

@@ -2,6 +2,7 @@
 // makes its buyer one customer. A payer is a customer id that the provider has made up, such as Stripe's `cus_…`.
 import Intake
 import Model
+import Tables
 
 /// What joining the reports has found.
 struct JoinResult {

@@ -1,5 +1,5 @@
 // Opens the tables of an import, and decides which of them contain orders.
-import Model
+import Tables
 
 /// A table that contains no orders.
 struct SkippedTable {

@@ -3,6 +3,7 @@
 // state. A `Refusal` is an error that stops the import and tells the user how to fix it.
 import Intake
 import Model
+import Tables
 
 /// The importer's inputs other than the files and the options.
 package struct ImportEnvironment {

@@ -1,4 +1,5 @@
 // The questions that the import asks about a table and its columns.
+import Tables
 
 extension Question {
     static let zone = Question(option: "zone", text: "What time zone are the times in?")

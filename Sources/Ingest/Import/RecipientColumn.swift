@@ -1,4 +1,5 @@
 // Judges one column of a campaign's recipient list: whether it marks the control group, or holds the send time.
+import Tables
 
 struct RecipientColumn {
     enum Flag {

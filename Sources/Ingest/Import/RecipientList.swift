@@ -1,7 +1,7 @@
 // Reads the recipients of a campaign from a text file or a workbook (docs/campaigns.md). Each recipient belongs to a
 // group, also called an arm. A group is either a campaign variant or the control group.
-import Codec
 import Model
+import Tables
 
 package struct RecipientList {
     /// The `rfmd campaigns` options that control how a list is read.

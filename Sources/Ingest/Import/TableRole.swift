@@ -1,4 +1,5 @@
 // What the user says that a table contains (`--table NAME=ROLE`), and the question that asks for it.
+import Tables
 
 enum TableRole: String, CaseIterable {
     case orders, refunds, payments

@@ -8,6 +8,7 @@ import Model
 import Reporting
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 package final class Cockpit: Sendable {

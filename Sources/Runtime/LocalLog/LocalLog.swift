@@ -5,6 +5,7 @@
 import Disk
 import Glibc
 import Model
+import Threads
 import Worker
 
 package struct LocalLog: Brokers {

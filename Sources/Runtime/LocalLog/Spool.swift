@@ -2,6 +2,7 @@
 import Disk
 import Model
 import SQLite
+import Threads
 import Worker
 
 package struct Spool: Sendable {

@@ -1,5 +1,6 @@
 // Read-only access to the daemon's snapshot folder, for followers (threads that keep a copy of the daemon's state).
 import Glibc
+import Threads
 import Worker
 
 extension FileSnapshotStorage {

@@ -3,6 +3,7 @@
 // from the journal topic.
 import Glibc
 import Model
+import Threads
 import Worker
 
 /// The storage has no mutable state, so any thread may use it. Several processes of a group may share one folder.

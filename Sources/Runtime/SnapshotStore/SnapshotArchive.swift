@@ -3,6 +3,7 @@
 import Disk
 import Glibc
 import Model
+import Threads
 import Worker
 
 package enum SnapshotArchive {

@@ -2,6 +2,7 @@
 // removes abandoned temporary files.
 import Glibc
 import Model
+import Threads
 import Worker
 
 /// This object is shared by a `FileSnapshotStorage` and its writers. Only the counters are mutable, and `lock` guards

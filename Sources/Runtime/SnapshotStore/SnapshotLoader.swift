@@ -1,5 +1,6 @@
 // Loads a snapshot. A background executor reads, verifies and decompresses chunks ahead of the caller.
 import Model
+import Threads
 import Worker
 
 /// The loader is shared by the calling thread and the executor, which decompresses one chunk at a time up to the

@@ -1,6 +1,7 @@
 // Writes one snapshot to disk on a background executor.
 import Glibc
 import Model
+import Threads
 import Worker
 
 /// The writer is shared by the `FileSnapshotSink`, which requests work, and the executor, which performs it. The

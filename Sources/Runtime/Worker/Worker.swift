@@ -5,6 +5,7 @@
 import Codec
 import Model
 import Synchronization
+import Threads
 
 /// The state that a worker shares with other threads, which use it to control and observe the worker.
 final class WorkerControl: Sendable {

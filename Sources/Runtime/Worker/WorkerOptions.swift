@@ -2,6 +2,7 @@
 // Kafka, snapshot storage, threads and the clock.
 import Codec
 import Model
+import Threads
 
 package struct WorkerOptions: Sendable {
     /// The worker's index within the process, starting at 0.

@@ -1,6 +1,7 @@
 // An HTTP client that uses libcurl's multi interface to run many concurrent requests on one thread.
 import CCurl
 import Synchronization
+import Threads
 
 /// Sends many POST requests at once. Except for `wake`, the pool must be used from a single thread.
 package final class WebPool {

@@ -2,8 +2,8 @@
 
 extension Logger {
     package var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
-        { [self] level, facility, text in
-            log(
+        { [logger = self] level, facility, text in
+            logger.log(
                 level <= 4 ? .warning : .debug, .librdkafka, "librdkafka", [("facility", facility), ("text", text)],
                 id: "librdkafka \(facility)")
         }

@@ -2,6 +2,7 @@
 import Foundation
 import Model
 import TestSupport
+import Threads
 import Worker
 
 final class DeliveryFixture {

@@ -7,6 +7,7 @@ import KafkaTransport
 import Model
 import Synchronization
 import TestSupport
+import Threads
 import Worker
 
 /// Reads committed records from the first offset onwards, on its own thread, until it is stopped or released.

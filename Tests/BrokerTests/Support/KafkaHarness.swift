@@ -3,6 +3,7 @@
 import Foundation
 import KafkaTransport
 import PortContract
+import Threads
 import Worker
 
 final class KafkaHarness: ClusterHarness {

@@ -7,6 +7,7 @@ import KafkaTransport
 import Model
 import SnapshotStore
 import TestSupport
+import Threads
 import Worker
 
 final class OlderEngineWorker {

@@ -9,9 +9,10 @@ import LocalLog
 import Model
 import Offline
 import TestSupport
+import Threads
 
-@testable import Commands
 @testable import Config
+@testable import ImportSending
 @testable import Options
 @testable import Worker
 

@@ -1,12 +1,14 @@
 // `rfmd add` puts a source or a destination into the configuration, and has the running services apply it.
 import Config
-import Daemon
 import Delivery
 import Glibc
 import Model
 import Options
+import Processes
 import Settings
+import Setup
 import TextIO
+import Webhooks
 
 enum AddCommand {
     /// A generated secret is shown only to a person, so that it ends up in no log.

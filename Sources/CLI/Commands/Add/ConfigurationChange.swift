@@ -1,13 +1,15 @@
 // A change that `rfmd add` is preparing: the edited text of the configuration file, and the secrets that go with it.
 // The file stays as it is until `commit`.
 import Config
-import Daemon
 import Disk
+import Folders
 import Glibc
 import LocalLog
 import Model
 import Options
+import Processes
 import Settings
+import Setup
 import TextIO
 import Worker
 

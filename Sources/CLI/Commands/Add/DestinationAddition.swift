@@ -5,7 +5,9 @@ import Import
 import Model
 import Options
 import Settings
+import Setup
 import TextIO
+import Webhooks
 import Worker
 
 struct DestinationAddition {

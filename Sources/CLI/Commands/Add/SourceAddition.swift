@@ -1,6 +1,5 @@
 // `rfmd add source`: an input, its topic, its route with a secret, and the settings that its records need.
 import Config
-import Daemon
 import Delivery
 import Glibc
 import Import
@@ -9,7 +8,10 @@ import Model
 import Offline
 import Options
 import Settings
+import Setup
 import TextIO
+import Topics
+import Webhooks
 import Worker
 
 struct SourceAddition {

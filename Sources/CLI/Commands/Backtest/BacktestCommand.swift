@@ -1,16 +1,17 @@
 // `rfmd backtest` and `rfmd suggest` analyse a shop's order history. `backtest` evaluates rules, and `suggest` proposes
 // ladders (customer segmentations). Both read event files, a state file or the running daemon's state.
 import Analysis
-import Cockpit
 import Codec
 import Config
 import HTTPServer
 import Model
 import Offline
 import Options
+import Queries
 import Reporting
 import Settings
 import TextIO
+import Threads
 import Worker
 
 struct BacktestCommand {

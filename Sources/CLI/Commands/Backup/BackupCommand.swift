@@ -1,17 +1,14 @@
 // `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`.
 import Backup
 import Config
-import Daemon
-import Disk
+import Folders
 import Glibc
-import Intake
-import Model
-import Offline
 import Options
+import Repairs
 import Settings
 import SnapshotStore
 import TextIO
-import Worker
+import Threads
 
 enum BackupCommand {
     static func run(_ invocation: Invocation) throws {

@@ -2,15 +2,17 @@
 import Backup
 import Codec
 import Config
-import Daemon
+import Folders
 import Glibc
 import LocalLog
 import Model
 import Offline
 import Options
+import Processes
+import Repairs
 import Settings
-import SnapshotStore
 import TextIO
+import Threads
 import Worker
 
 enum RestoreCommand {

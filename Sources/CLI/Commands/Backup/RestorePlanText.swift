@@ -2,11 +2,11 @@
 // be sent again, and who has no access afterwards.
 import Backup
 import Config
-import Daemon
 import Delivery
+import Folders
 import Model
+import Repairs
 import Settings
-import TextIO
 import Worker
 
 struct RestorePlanText {

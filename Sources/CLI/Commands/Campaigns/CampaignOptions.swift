@@ -2,10 +2,12 @@
 import Analysis
 import Config
 import Import
+import ImportSending
 import Model
 import Options
+import Tables
 import TextIO
-import Worker
+import Threads
 
 struct CampaignOptions {
     static let settingNames: Set<String> = ["for", "margin", "cost", "cost-per-order"]

@@ -4,6 +4,7 @@ import Analysis
 import Codec
 import Intake
 import Model
+import Queries
 import TextIO
 
 package struct CampaignText {

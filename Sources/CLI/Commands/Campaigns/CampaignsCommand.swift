@@ -1,16 +1,17 @@
 // `rfmd campaigns` shows the campaign results that the cockpit (rfmd's web UI and query server) has recorded. It also
 // adds and removes campaigns that were sent outside rfmd, and can measure such a campaign using exported order files.
 import Analysis
-import Cockpit
 import Codec
 import Config
 import HTTPServer
+import ImportSending
 import Intake
 import Model
 import Options
+import Queries
 import Reporting
 import TextIO
-import Worker
+import Threads
 
 struct CampaignsCommand {
     private let invocation: Invocation

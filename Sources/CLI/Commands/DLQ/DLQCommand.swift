@@ -1,7 +1,7 @@
 // `rfmd dlq list|show|replay` inspects dead letters, and resends them once the cause of their rejection is fixed.
 import Codec
 import Config
-import Daemon
+import DeadLetters
 import Intake
 import Model
 import Offline

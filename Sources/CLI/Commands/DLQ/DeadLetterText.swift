@@ -1,6 +1,7 @@
 // Formats dead letters as text or JSON. Their contents are untrusted and may be printed to a terminal, so they are
 // escaped.
 import Codec
+import DeadLetters
 import Model
 import TextIO
 import Worker

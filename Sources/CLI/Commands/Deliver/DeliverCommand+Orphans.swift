@@ -1,16 +1,16 @@
 // Reports the messages that wait for a destination that is no longer configured, and offers the two ways out:
 // `rfmd deliver move` and `rfmd deliver discard --orphaned`.
 import Config
-import Daemon
 import Delivery
+import Folders
 import Glibc
-import History
 import Intake
 import Model
 import Options
+import SQLite
 import Settings
 import TextIO
-import Worker
+import Threads
 
 extension Configuration {
     /// Warns about each queue with messages whose destination this configuration lacks. If this user may not read the

@@ -2,16 +2,18 @@
 // for each destination's pause state and lag. A destination is a webhook, chat or marketing system to which the sender
 // (`rfmd deliver`) passes events.
 import Config
-import Daemon
 import Delivery
+import Folders
 import HTTPServer
-import History
+import Hosting
 import Intake
 import Model
 import Options
+import SQLite
+import SenderService
 import Settings
 import TextIO
-import Worker
+import Threads
 
 extension DeliverCommand {
     func status() throws(TextFailure) {

@@ -1,15 +1,17 @@
 // `rfmd deliver sync` queues every customer's current profile for one destination (a webhook or marketing system).
 import Codec
 import Config
-import Daemon
 import Delivery
+import Folders
 import HTTPServer
 import Model
 import Options
+import Queries
 import Rules
+import SenderService
 import Settings
 import TextIO
-import Worker
+import Threads
 
 extension DeliverCommand {
     func sync() throws {

@@ -1,14 +1,18 @@
 // `rfmd deliver` checks its command line, and runs the sender or a subcommand. The sender is the process that passes
 // rfmd's events on to destinations: webhooks, chats and marketing systems.
 import Config
-import Daemon
 import Delivery
+import Folders
 import Glibc
+import Hosting
 import Model
 import Options
+import Processes
+import SenderService
 import Settings
+import Setup
 import TextIO
-import Worker
+import Threads
 
 struct DeliverCommand {
     let invocation: Invocation

@@ -3,13 +3,14 @@
 // have arrived. An open message is one that is waiting or being sent.
 import Codec
 import Config
-import Daemon
 import Delivery
-import History
+import Folders
 import Model
 import Options
+import Processes
+import SQLite
 import TextIO
-import Worker
+import Threads
 
 struct QueueReview {
     private let command: DeliverCommand

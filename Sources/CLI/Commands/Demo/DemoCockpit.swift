@@ -1,6 +1,7 @@
 // Runs the cockpit (rfmd's web UI) and the webhook sender for `rfmd demo`. The cockpit follows the simulation, and then
 // shows the shop until the user stops it.
 import Cockpit
+import CockpitService
 import Codec
 import Config
 import Daemon
@@ -9,7 +10,9 @@ import Glibc
 import HTTPServer
 import Model
 import Rules
+import SenderService
 import Telemetry
+import Threads
 import Worker
 
 struct DemoCockpit {

@@ -8,8 +8,10 @@ import Glibc
 import HTTPServer
 import Model
 import Options
+import Processes
 import Rules
 import TextIO
+import Threads
 import Worker
 
 final class DemoCommand {

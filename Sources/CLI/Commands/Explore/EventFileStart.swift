@@ -1,6 +1,7 @@
 // Inspects the start of a file to tell NDJSON event files from a shop's exported tables, and to find out what the
 // events contain.
 import Import
+import ImportSending
 import Model
 
 struct EventFileStart {

@@ -3,11 +3,12 @@
 import Cockpit
 import Codec
 import Config
-import Daemon
 import Glibc
 import Model
 import Offline
 import Options
+import Processes
+import Queries
 import Settings
 import TextIO
 

@@ -2,16 +2,18 @@
 import Analysis
 import Codec
 import Config
-import Daemon
 import Engine
 import History
 import Import
+import ImportSending
 import Intake
 import Model
 import Offline
 import Options
+import Processes
 import Settings
 import TextIO
+import Threads
 import Worker
 
 struct ExploredFiles {

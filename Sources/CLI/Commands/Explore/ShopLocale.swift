@@ -1,6 +1,7 @@
 // Chooses the currency, exchange rates and time zone for `rfmd explore` and `rfmd serve`, unless a configuration does.
 import Config
 import Import
+import ImportSending
 import Model
 import Options
 import Settings

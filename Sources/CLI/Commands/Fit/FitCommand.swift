@@ -1,13 +1,13 @@
 // `rfmd fit` computes a fit: the churn model and the population statistics that rules can refer to. It derives them
 // from event files, a state file or the running daemon's state.
 import Analysis
-import Cockpit
 import Codec
 import Config
 import HTTPServer
 import Model
 import Offline
 import Options
+import Queries
 import Reporting
 import Rules
 import TextIO

@@ -3,7 +3,6 @@
 // move too many customers to another segment is "held back": it is published but not activated.
 import Codec
 import Config
-import Daemon
 import Model
 import Rules
 import TextIO

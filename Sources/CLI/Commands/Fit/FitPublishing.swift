@@ -8,9 +8,13 @@ import Config
 import Glibc
 import Model
 import Options
+import Queries
+import Refits
 import Rules
 import Settings
 import TextIO
+import Threads
+import Topics
 import Worker
 
 struct FitPublishing {

@@ -5,6 +5,7 @@ import Config
 import Model
 import Offline
 import Options
+import Queries
 import Rules
 
 extension Invocation {

@@ -1,10 +1,9 @@
 // Command-line helpers shared by `rfmd erase` and `rfmd merge`. They check operands, prompt for confirmation and format
 // customer ids.
 import Codec
-import Daemon
 import Model
 import Options
-import TextIO
+import Processes
 
 extension Invocation {
     func checkCustomerIDs() throws {

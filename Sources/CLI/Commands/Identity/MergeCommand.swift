@@ -2,15 +2,19 @@
 // that remains in use after a merge is the survivor, and the customer's former ids are its aliases.
 import Codec
 import Config
+import DeadLetters
 import Delivery
 import Glibc
+import Identity
 import Intake
 import Model
 import Offline
 import Options
+import Queries
 import Rules
 import TextIO
-import Worker
+import Threads
+import Topics
 
 struct MergeCommand {
     private let invocation: Invocation

@@ -1,6 +1,7 @@
 // Collects the answers to an import's questions, whether they are typed at a terminal or passed with `--answer`.
 import Import
 import Options
+import Tables
 
 struct ImportAnswers {
     /// The value of each option that has been answered.

@@ -1,16 +1,18 @@
 // `rfmd import` parses its options, imports the files, prints a report, and writes or sends the events.
-import Cockpit
 import Codec
 import Config
 import Glibc
 import Import
+import ImportSending
 import Intake
 import Model
 import Offline
 import Options
 import Reporting
 import Settings
+import Tables
 import TextIO
+import Topics
 import Worker
 
 enum ImportCommand {

@@ -1,7 +1,7 @@
 // Prompts the user for any options that an import is missing.
 import Config
-import Import
 import Model
+import Tables
 import TextIO
 
 struct ImportInterview {

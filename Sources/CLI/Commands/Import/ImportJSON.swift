@@ -1,8 +1,8 @@
 // Prints the lines of `rfmd import --json`, which the cockpit's upload reads. docs/import.md describes them.
-import Cockpit
 import Import
 import Model
 import Reporting
+import Tables
 import TextIO
 
 enum ImportJSON {

@@ -1,7 +1,8 @@
 // Suggests the command to run after `rfmd import`, with the user's own files and options.
-import Import
 import Options
+import Processes
 import Settings
+import Tables
 
 extension Invocation {
     /// The --config option as the user gave it, with a leading space. Empty if the default file is used.

@@ -1,9 +1,9 @@
 // Keeps a table from being imported by other columns than before. Its orders would get other ids, and count twice.
 import History
 import Import
+import ImportSending
 import Model
 import Settings
-import TextIO
 
 extension ImportedFiles {
     private static let identifyingRoles: [ImportChoices.Role] = [.order, .buyer, .time, .amount, .quantity]

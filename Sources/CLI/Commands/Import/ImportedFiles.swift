@@ -2,13 +2,15 @@
 import Codec
 import Config
 import Import
+import ImportSending
 import Intake
 import Model
 import Options
 import Rules
 import Settings
+import Tables
 import TextIO
-import Worker
+import Threads
 
 struct ImportedFiles {
     let importer: Importer

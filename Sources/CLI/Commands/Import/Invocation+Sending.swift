@@ -1,7 +1,8 @@
 // Turns the options of an import into `SendingOptions`, and shows its progress on the terminal or as JSON lines.
-import Cockpit
 import Config
+import ImportSending
 import Options
+import Processes
 import Reporting
 import Settings
 import TextIO

@@ -2,9 +2,12 @@
 // currency.
 import Config
 import Import
+import ImportSending
 import Model
 import Options
 import Settings
+import Setup
+import Tables
 import TextIO
 
 enum InitCommand {

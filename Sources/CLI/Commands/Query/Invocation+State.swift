@@ -3,13 +3,14 @@
 // and once to apply the rules with it.
 import Analysis
 import Backup
-import Cockpit
 import Codec
 import Config
 import Glibc
+import ImportSending
 import Model
 import Offline
 import Options
+import Queries
 import Reporting
 import Rules
 import TextIO

@@ -1,10 +1,11 @@
 // `rfmd query --list NAME` runs a query that is saved in the configuration, and can deliver its result.
 import Config
-import Daemon
 import HTTPServer
 import History
 import Model
 import Options
+import Processes
+import Queries
 import Reporting
 import Settings
 import TextIO

@@ -1,11 +1,12 @@
 // `rfmd query`, `rfmd explain` and `rfmd whatif` run customer queries from the command line.
 import Codec
 import Config
-import Daemon
 import Glibc
 import HTTPServer
 import Model
 import Options
+import Processes
+import Queries
 import TextIO
 
 enum QueryCommand {

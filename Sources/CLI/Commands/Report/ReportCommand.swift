@@ -2,12 +2,13 @@
 // running cockpit, which is rfmd's web UI and query server.
 import Cockpit
 import Config
-import Daemon
 import Glibc
 import HTTPServer
 import Model
 import Offline
 import Options
+import Processes
+import Queries
 import Settings
 import TextIO
 

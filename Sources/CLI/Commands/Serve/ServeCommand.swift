@@ -1,20 +1,27 @@
 // `rfmd serve` writes a configuration if there is none, runs all services, and imports the exports that it is given.
 import Cockpit
 import Config
-import Daemon
 import Disk
+import Folders
 import Glibc
 import HTTPServer
 import History
 import Import
+import ImportSending
 import Intake
 import LocalLog
 import Model
 import Offline
 import Options
+import Processes
+import Queries
+import Repairs
 import Settings
+import Supervisor
 import Synchronization
 import TextIO
+import Threads
+import Topics
 import Worker
 
 enum ServeCommand {

@@ -5,7 +5,7 @@ import HTTPServer
 import Import
 import Model
 import Options
-import Settings
+import Setup
 import TextIO
 
 struct ShopSetup {

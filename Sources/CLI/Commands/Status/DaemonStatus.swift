@@ -3,15 +3,18 @@
 //
 // The output uses three rfmd terms. A shard is the customer state of one partition. The intake is the stage that maps
 // source records and repartitions them by customer. A fit is a trained churn model plus population statistics.
-import Cockpit
 import Codec
 import Config
 import Daemon
-import Delivery
+import Folders
+import Hosting
 import Intake
 import Model
 import Reporting
+import Supervisor
 import TextIO
+import Threads
+import Webhooks
 import Worker
 
 struct DaemonStatus {

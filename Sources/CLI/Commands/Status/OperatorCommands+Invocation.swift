@@ -1,9 +1,11 @@
 // Derives the commands that an operator is told to run from the command line of this one.
 import Cockpit
 import Config
-import Daemon
+import Folders
 import Glibc
 import Options
+import Processes
+import Repairs
 import Settings
 import TextIO
 

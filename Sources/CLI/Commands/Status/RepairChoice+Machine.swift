@@ -3,8 +3,9 @@ import Backup
 import Codec
 import Config
 import Daemon
-import Model
+import Folders
 import Options
+import Repairs
 import Settings
 import Worker
 

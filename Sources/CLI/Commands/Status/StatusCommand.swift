@@ -1,15 +1,17 @@
 // `rfmd status` and `rfmd top` fetch the status of the running daemon from the address in `http.listen`. If the
 // daemon has refused to continue, they show its reason and the repair instead.
 import Config
-import Daemon
+import Folders
 import Glibc
 import HTTPServer
+import Hosting
 import LocalLog
 import Model
 import Options
+import Processes
 import Settings
 import TextIO
-import Worker
+import Threads
 
 struct StatusCommand {
     private let address: ListenAddress

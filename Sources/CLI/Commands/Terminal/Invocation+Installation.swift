@@ -1,7 +1,7 @@
 // Decides how the services of a configuration are run, so that a suggested command starts or stops the right thing.
-import Daemon
 import Glibc
 import Options
+import Processes
 import Settings
 import TextIO
 

@@ -1,11 +1,12 @@
 // `rfmd topic append`: stores the lines of standard input in an input, and always says how far it got.
 import Config
-import Daemon
 import Glibc
 import Model
 import Offline
 import Options
+import Processes
 import TextIO
+import Topics
 import Worker
 
 final class TopicAppender {

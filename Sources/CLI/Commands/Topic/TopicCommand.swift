@@ -1,5 +1,4 @@
 // `rfmd topic`: checks the command line, and runs `append` or `read`.
-import Config
 import Options
 import TextIO
 

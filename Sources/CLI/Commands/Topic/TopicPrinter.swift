@@ -1,11 +1,12 @@
 // `rfmd topic read`: prints the committed records of a topic, and the position from which to resume.
 import Config
-import Daemon
 import Feed
 import Glibc
+import Hosting
 import Model
 import Offline
 import Options
+import Processes
 import TextIO
 import Worker
 

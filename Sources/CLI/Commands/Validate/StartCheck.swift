@@ -2,12 +2,15 @@
 // of a refusal before stopping the running daemon.
 import Config
 import Daemon
+import Folders
 import Glibc
 import LocalLog
 import Model
 import Offline
 import Settings
 import TextIO
+import Threads
+import Topics
 import Worker
 
 enum StartCheck {

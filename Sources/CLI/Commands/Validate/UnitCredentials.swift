@@ -1,6 +1,5 @@
 // Finds the credentials that systemd passes to rfmd's units, so that `rfmd validate` warns only of the missing ones.
-import Config
-import Options
+import Processes
 import Settings
 import TextIO
 

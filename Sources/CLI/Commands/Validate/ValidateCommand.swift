@@ -2,14 +2,18 @@
 // mapped.
 import Codec
 import Config
-import Daemon
+import Folders
 import Glibc
 import Model
 import Offline
 import Options
+import Processes
+import Repairs
 import Rules
 import Settings
+import Setup
 import TextIO
+import Topics
 import Worker
 
 struct ValidateCommand {

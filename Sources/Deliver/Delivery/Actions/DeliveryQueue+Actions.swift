@@ -1,7 +1,7 @@
 // Keeps track of the actions in a delivery queue: when they become stale, whether a receiver may already have them, and
 // how many were delivered. An action is a request from a playbook (an automated campaign) to contact one customer. It
 // becomes stale if it expires or if the daemon withdraws it.
-import History
+import SQLite
 
 /// The number of actions that the receiver has accepted for one arm (variant) of a playbook, in one phase (a period
 /// with unchanged experiment settings).

@@ -1,7 +1,6 @@
 // Remembers which actions a destination has sent to which inbox, for as long as `InboxGuard` needs them.
-import History
 import Intake
-import Model
+import SQLite
 
 /// An action that was meant for an inbox. Times are in ms.
 struct InboxUse {

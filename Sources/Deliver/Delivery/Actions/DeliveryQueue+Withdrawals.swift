@@ -1,8 +1,9 @@
 // Remembers which actions a webhook may have, and the contact with which it got each one. The withdrawal of such an
 // action is then sent to the same address, whatever has become of the customer in the meantime.
-import History
 import Intake
 import Model
+import SQLite
+import Webhooks
 
 extension DeliveryQueue {
     /// Part of format 3. `withdrawal` is the number of the withdrawal's message, once that is queued. The trigger

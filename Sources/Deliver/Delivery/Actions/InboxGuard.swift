@@ -3,11 +3,12 @@
 //
 // With editing, the sender also applies both to each account, because the engine releases the recent entries of a paused
 // playbook without knowing who was reached (decision 0092).
-import History
 import Intake
 import Model
 import Rules
+import SQLite
 import Synchronization
+import Webhooks
 
 package struct InboxRules: Sendable {
     var playbooks: [PlaybookSource]

@@ -3,7 +3,8 @@
 import HTTPClient
 import Intake
 import Model
-import Worker
+import Threads
+import Webhooks
 
 package struct ContactLookup {
     package struct Customer {

@@ -1,6 +1,7 @@
 // Removes contacts (personal data such as email addresses and phone numbers) from a receiver's response. A receiver may
 // quote a contact with different capitalisation, escaping or formatting, so the mask hides every word that could be
 // part of one.
+import Webhooks
 
 package struct ContactMask {
     /// The lowercased alphanumeric runs in the contacts.

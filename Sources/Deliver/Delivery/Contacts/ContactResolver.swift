@@ -2,6 +2,7 @@
 // are sent. The contacts come from the cockpit, rfmd's query server. An id that was merged gets its survivor's.
 import Intake
 import Model
+import Webhooks
 
 struct ContactResolver {
     struct Resolution {

@@ -1,7 +1,7 @@
 // Removes messages about erased customers from a queue, and scrubs their bytes from the queue's files.
-import History
 import Intake
 import Model
+import SQLite
 
 extension DeliveryQueue {
     private static let rowsPerPage = 2_000

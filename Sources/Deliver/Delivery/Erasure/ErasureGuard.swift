@@ -1,8 +1,7 @@
 // Keeps the sender (`rfmd deliver`) from sending anything about an erased customer. It also decides when to sweep the
 // queue, which deletes the queued messages about such customers.
-import History
 import Intake
-import Model
+import SQLite
 
 struct ErasureGuard {
     private let latest: () -> KnownErasures

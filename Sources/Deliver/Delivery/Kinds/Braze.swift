@@ -3,6 +3,7 @@
 import HTTPClient
 import Intake
 import Model
+import Webhooks
 
 package enum Braze: EventKind {
     package static let traits = KindTraits(

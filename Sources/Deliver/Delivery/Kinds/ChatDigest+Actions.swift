@@ -1,6 +1,7 @@
 // Lists actions in a digest (a summary message for a chat). An action is a request from a playbook (an automated
 // campaign) to contact one customer. Each action gets its own line, so that no action counts as delivered without being
 // shown.
+import Webhooks
 
 extension ChatDigest {
     static let maxActions = 20

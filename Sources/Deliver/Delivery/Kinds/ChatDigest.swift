@@ -2,6 +2,7 @@
 // who need attention. A ladder is a segmentation of the customers, and a rung is one of its segments.
 import Model
 import Rules
+import Webhooks
 
 package struct ChatDigest {
     /// A kind of change that is counted.

@@ -1,6 +1,7 @@
 // The phrases of a chat digest (a message that summarises events) in English and Chinese. They use the same terms as
 // rfmd's dashboard, the cockpit.
 import Model
+import Webhooks
 
 struct ChatWording {
     let destination: Destination

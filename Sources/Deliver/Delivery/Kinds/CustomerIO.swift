@@ -2,6 +2,7 @@
 import Codec
 import HTTPClient
 import Model
+import Webhooks
 
 package enum CustomerIO: EventKind {
     package static let traits = KindTraits(

@@ -2,6 +2,7 @@
 // pure functions: one builds a request from messages, and the other turns a response into a verdict.
 import HTTPClient
 import Intake
+import Webhooks
 
 /// One event on its way to one destination.
 package struct Message: Sendable {

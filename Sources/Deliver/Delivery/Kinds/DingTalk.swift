@@ -2,6 +2,7 @@
 import Codec
 import HTTPClient
 import Model
+import Webhooks
 
 enum DingTalk: ChatKind {
     static let traits = KindTraits(rate: 20.0 / 60, deduplicatesEvents: false)

@@ -1,6 +1,7 @@
 // The `feishu` destination kind: digests (summaries of events) for a custom bot in a Feishu or Lark group.
 import Codec
 import HTTPClient
+import Webhooks
 
 enum Feishu: ChatKind {
     static let traits = KindTraits(rate: 100.0 / 60, deduplicatesEvents: false)

@@ -5,6 +5,7 @@
 // event instead, so a lone repeat goes there.
 import HTTPClient
 import Model
+import Webhooks
 
 package enum Klaviyo: EventKind {
     /// Both bulk endpoints allow 150 requests a minute.

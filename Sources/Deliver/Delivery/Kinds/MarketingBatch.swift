@@ -1,6 +1,7 @@
 // Chooses the messages for one request to a marketing system, and reads the errors in its response.
 import HTTPClient
 import Intake
+import Webhooks
 
 /// All messages in a batch need the same operations: a profile update, an event, or both. So the nth update and the nth
 /// event both belong to the nth message, and the index in a vendor's error identifies the message.

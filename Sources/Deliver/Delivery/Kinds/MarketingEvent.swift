@@ -3,6 +3,7 @@
 import Codec
 import Intake
 import Model
+import Webhooks
 
 extension KindName {
     /// The allowed values of `id_is`, with the default first. The list is empty unless the kind is a marketing system.

@@ -3,6 +3,7 @@
 import Codec
 import HTTPClient
 import Model
+import Webhooks
 
 package enum Segment: EventKind {
     /// A message needs at most two calls, so this batch size and rate stay within 1,000 calls a second.

@@ -1,5 +1,6 @@
 // The `slack` destination kind: digests (summaries of events) for a Slack incoming webhook.
 import HTTPClient
+import Webhooks
 
 enum Slack: ChatKind {
     static let traits = KindTraits(rate: 1, deduplicatesEvents: false)

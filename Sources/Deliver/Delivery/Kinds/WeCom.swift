@@ -1,5 +1,6 @@
 // The `wecom` destination kind: digests (summaries of events) for a WeCom group's robot.
 import HTTPClient
+import Webhooks
 
 enum WeCom: ChatKind {
     static let traits = KindTraits(rate: 20.0 / 60, deduplicatesEvents: false)

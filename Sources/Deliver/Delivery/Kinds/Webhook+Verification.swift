@@ -1,5 +1,6 @@
 // Verifies Standard Webhooks signatures on the receiving side. The demo receiver uses this.
 import Codec
+import Webhooks
 
 extension Webhook {
     /// Returns whether a request was signed with `secret` within five minutes of `now`, which is in ms. Header names

@@ -1,6 +1,7 @@
 // The `webhook` destination kind: one CloudEvent per request, signed according to Standard Webhooks 1.0.0.
 import Codec
 import HTTPClient
+import Webhooks
 
 package enum Webhook: EventKind {
     package static let traits = KindTraits(concurrency: 16, deduplicatesEvents: true)

@@ -1,7 +1,7 @@
 // Takes the messages out of an orphaned queue. They move to a successor's queue, or are deleted if the operator discards
 // them or another queue has them too.
-import History
 import Model
+import SQLite
 import Synchronization
 
 extension DeliveryQueue {

@@ -1,7 +1,6 @@
 // Stores what a queue knows about its destination. A queue is orphaned when its destination leaves the sender's file, by
 // a removal or under a new name, and then has to know by itself what the destination was.
-import History
-import Model
+import SQLite
 
 extension DeliveryQueue {
     /// What a queue knows about its destination.

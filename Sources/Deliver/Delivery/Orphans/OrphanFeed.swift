@@ -2,7 +2,8 @@
 // reading the actions topic. The queue therefore has every action that is still meant for the destination, and loses
 // those that are withdrawn or expire. If the operator has named a successor, the messages move there.
 import Feed
-import History
+import SQLite
+import Threads
 import Worker
 
 /// Only one thread may use a feed. After an error, the feed must be replaced, and the new one resumes from the queue.

@@ -1,7 +1,7 @@
 // Sums up what waits in the queue of a destination that is no longer configured, and says what to do about it. Every
 // command, endpoint and view that reports such a queue uses this text.
-import History
 import Model
+import SQLite
 
 package struct OrphanedMessages: Sendable, Equatable {
     package var destination: String

@@ -1,5 +1,4 @@
 // Converts records of the profiles topic to rows in the text format of PostgreSQL's COPY.
-import Codec
 import Intake
 import Model
 import Worker

@@ -1,7 +1,8 @@
 // A connection to PostgreSQL through libpq. Every wait for the server ends at a timeout.
 import CPostgres
 import Glibc
-import Worker
+import Threads
+import Webhooks
 
 /// Only one thread may use a connection. After an error it must be released, which rolls its transaction back.
 package final class PostgresConnection {

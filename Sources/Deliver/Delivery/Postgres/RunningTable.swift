@@ -2,6 +2,7 @@
 import Feed
 import HTTPClient
 import Synchronization
+import Threads
 import Worker
 
 package final class RunningTable: DestinationRunner {

@@ -5,7 +5,7 @@
 // topic, a load keeps the rows that it does not see, and another load follows.
 import Codec
 import Feed
-import Model
+import Threads
 import Worker
 
 /// After an error, the feed must be replaced.

@@ -1,5 +1,5 @@
 // Prepares a queue to continue after `rfmd restore`.
-import History
+import SQLite
 import Worker
 
 extension DeliveryQueue {

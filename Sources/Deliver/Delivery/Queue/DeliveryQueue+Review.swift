@@ -1,6 +1,6 @@
 // Lets an operator list a queue's messages, and retry or discard those that were refused or are in doubt. A message is
 // in doubt if it may or may not have arrived. It is open while it is waiting or being sent.
-import History
+import SQLite
 
 package struct StoredMessage: Sendable, Equatable {
     package var number: Int64

@@ -1,8 +1,8 @@
 // Hands a queue's messages to the sender, and records their outcomes. A message is open while it is waiting or being
 // sent. The `state` literals in the SQL are the raw values of `MessageState`.
-import History
 import Intake
 import Model
+import SQLite
 
 /// A stored message that the sender is working on. It stays in the queue until `settle` records its outcome.
 struct Claim: Sendable {

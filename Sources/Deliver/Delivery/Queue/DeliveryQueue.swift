@@ -1,8 +1,8 @@
 // One destination's queue: an SQLite file that holds its messages and its consumer offsets. The sender process and the
 // `rfmd deliver` subcommands may have it open at the same time. docs/development/formats/queue.md describes the file.
 import Glibc
-import History
 import Model
+import SQLite
 import Synchronization
 import Worker
 

@@ -1,5 +1,6 @@
 // What the sender remembers about a request between its start and its response.
 import HTTPClient
+import Webhooks
 
 struct Flight {
     var claims: [Claim]

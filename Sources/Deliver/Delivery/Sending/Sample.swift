@@ -3,6 +3,7 @@
 import HTTPClient
 import Intake
 import Model
+import Webhooks
 
 extension Destination {
     /// The customer id used in sample messages.

@@ -9,8 +9,9 @@
 // Some messages are actions, which are automated campaigns' requests to contact a customer. An action is dropped if it
 // expires or is withdrawn before it is sent.
 import HTTPClient
-import History
 import Intake
+import SQLite
+import Webhooks
 
 /// Only one thread may use a sender. After an error, the sender must be replaced, and the new one resumes from the
 /// queue.

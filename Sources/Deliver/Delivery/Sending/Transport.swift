@@ -1,5 +1,6 @@
 // Carries the sender's requests to a receiver, and turns their outcomes into verdicts that are safe to store.
 import HTTPClient
+import Webhooks
 
 /// Sends HTTP requests. The tests replace libcurl with a simulated receiver.
 package protocol Transport: AnyObject {

@@ -1,5 +1,6 @@
 // Tells income from spending in a wallet's bill or a cash book. Such a table either has a column that gives each row's
 // direction, such as `收/支`, or has one amount column for each direction.
+import Tables
 
 struct CashFlow {
     /// The column that gives the direction, and those of its values that are not income.

@@ -2,6 +2,7 @@
 // The column may turn out to be a unit price, a quantity, or only part of the total. If the numbers leave this unclear,
 // the import refuses the table and asks the user.
 import Codec
+import Tables
 
 extension ColumnFinder {
     func checkAmount(_ columns: inout Columns) throws(Refusal) {

@@ -1,5 +1,6 @@
 // Finds the columns of an imported table that identify the customer. Each column gets a score from its header and its
 // values, and the highest score wins. A guest is a buyer who has no id, and is identified by their personal name.
+import Tables
 
 extension ColumnFinder {
     func customers() -> [Int] {

@@ -1,6 +1,7 @@
 // Checks the customer column of an imported table, which was chosen by its header, against the other columns that
 // identify people. A rival is another column that could be the customer. If a rival fits the rows better, the import
 // stops and asks the user to choose.
+import Tables
 
 extension ColumnFinder {
     func checkCustomer(_ columns: Columns) throws(Refusal) {

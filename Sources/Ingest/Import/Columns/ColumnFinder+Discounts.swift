@@ -1,8 +1,7 @@
 // Finds the discount columns of an imported table, and decides which of them remain to be deducted from its prices or
 // item totals.
 import Codec
-import Intake
-import Model
+import Tables
 
 extension ColumnFinder {
     /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.

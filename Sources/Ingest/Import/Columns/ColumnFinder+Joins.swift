@@ -1,5 +1,6 @@
 // Recognises the tables that make sense only together: orders without amounts, and their items or payments. It also
 // finds the columns that join them.
+import Tables
 
 extension ColumnFinder {
     var hasCustomerAndTime: Bool { !customers().isEmpty && (try? orderTimes())?.isEmpty == false }

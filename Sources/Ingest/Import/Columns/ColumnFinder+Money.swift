@@ -3,6 +3,7 @@
 // and asks the user to choose.
 import Intake
 import Model
+import Tables
 
 extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {

@@ -1,5 +1,6 @@
 // Finds the columns that hold an order's other names, by which another source may know the same sale: its number
 // beside its id, the id of its payment, and in a payment provider's export the order that a payment is for.
+import Tables
 
 extension ColumnFinder {
     /// Call this once the order number has been chosen.

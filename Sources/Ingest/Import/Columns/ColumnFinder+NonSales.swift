@@ -1,5 +1,6 @@
 // Finds the columns that are no statuses, but may still show that a row is no sale: a ledger's kinds of entry, and
 // remarks. Only the user knows whether such rows count, so the import asks for `--no-sales`.
+import Tables
 
 extension ColumnFinder {
     /// Returns the column that tells a ledger's sales from the money that customers pay in for them. If both counted,

@@ -1,6 +1,7 @@
 // Finds the order number column of an imported table. Candidates are chosen by name, and their values must confirm the
 // choice. A visit is a group of rows with the same customer and the same day. All rows of an order normally belong to
 // one visit.
+import Tables
 
 extension ColumnFinder {
     /// The candidates for `Columns.orderKey` and `Columns.firstRowOrderID`, chosen by name alone.

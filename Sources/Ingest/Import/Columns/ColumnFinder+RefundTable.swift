@@ -1,5 +1,6 @@
 // Recognises a table of refunds or returns, and finds its columns. Unlike a table of orders, it may lack a customer, a
 // date and an amount.
+import Tables
 
 extension ColumnFinder {
     /// Returns whether every row is a refund. Throws if only the table's name suggests so. `others` are the import's

@@ -1,5 +1,6 @@
 // Finds the columns of an imported table that describe refunds: their amounts, quantities, dates and flags.
 import Model
+import Tables
 
 extension ColumnFinder {
     func findRefunds(_ columns: inout Columns) {

@@ -1,5 +1,6 @@
 // Looks for other readings of an imported table's amount. The numbers raise a doubt, and names can only dismiss it.
 // A doubt stops the import, unless `--amount` names the column or the evidence is weak. It is then a warning.
+import Tables
 
 extension ColumnFinder {
     func checkRivals(_ columns: inout Columns) throws(Refusal) {

@@ -2,6 +2,7 @@
 // cancellations and test markers. The user can list the statuses that count with `--sales`, or the statuses that do not
 // with `--no-sales`. A status that rfmd does not know stops the import with an error, a `Refusal`.
 import Model
+import Tables
 
 extension ColumnFinder {
     func findStatus(_ columns: inout Columns) throws(Refusal) {

@@ -1,4 +1,5 @@
 // Finds the columns of an imported table that hold the time at which an order was placed.
+import Tables
 
 extension ColumnFinder {
     /// Returns the time columns in order of preference. For each row, the first one that holds a time is used.

@@ -3,6 +3,7 @@
 // ambiguity.
 //
 // The finder judges each column by its name and by its profile, which counts the kinds of value in all rows. It compares columns with each other in the table's sample.
+import Tables
 
 struct ColumnFinder {
     let table: Table

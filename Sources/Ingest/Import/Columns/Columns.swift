@@ -1,5 +1,6 @@
 // The role of each column of an imported table, as determined from its name and its values. Columns are identified by
 // their index.
+import Tables
 
 struct Columns {
     enum Amount: Equatable {

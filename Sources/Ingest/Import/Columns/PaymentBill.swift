@@ -1,5 +1,6 @@
 // The merchant bills of WeChat Pay and Alipay. Their layouts are fixed, so the roles of their columns are not guessed.
 // A bill has a row for each payment, and a further row with the same order number for each refund.
+import Tables
 
 struct PaymentBill {
     /// The columns that the options would otherwise have to name.

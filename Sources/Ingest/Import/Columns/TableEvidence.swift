@@ -1,6 +1,6 @@
 // Scans a whole imported table to establish its date order (day first or month first) and its decimal separator, and to
 // check that no id was truncated.
-import Model
+import Tables
 
 struct TableEvidence {
     private(set) var dates = DateOrderEvidence()

@@ -1,5 +1,6 @@
 // Groups the sampled rows of an imported table into visits, each with one customer and one day. A column of order numbers
 // must agree with these groups.
+import Tables
 
 struct Visits {
     /// Statistics on how well a column's values agree with the visits.

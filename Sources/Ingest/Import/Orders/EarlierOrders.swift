@@ -1,7 +1,7 @@
 // Lets an export continue earlier ones, so that weekly files end in the same orders as one file with all their rows.
 // The orders that rfmd has from earlier imports supply what the files lack: the sale of a return, the other rows of an
 // order at a file's edge, and the id of an order whose number is reused.
-import Model
+import Tables
 
 /// An order that rfmd has from an earlier import. Times are in ms, and amounts are in minor units of `currency`.
 package struct EarlierOrder {

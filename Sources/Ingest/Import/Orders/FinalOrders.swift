@@ -4,6 +4,7 @@
 // A return is a row that records a refund, usually with a negative amount. A credit note is a ledger entry that
 // consists of returns. The reconciliation accounts for every row and amount as either imported or left out.
 import Model
+import Tables
 
 /// An order's final state, ready to be encoded as an event.
 struct FinalOrder {

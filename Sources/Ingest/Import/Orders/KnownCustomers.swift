@@ -1,4 +1,5 @@
 // Maps e-mail addresses, telephone numbers and user names to customer numbers, using a customer export.
+import Tables
 
 struct KnownCustomers {
     /// The name of the export file, without its directories.

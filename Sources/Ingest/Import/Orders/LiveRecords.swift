@@ -3,6 +3,7 @@
 // may have seen before.
 import Intake
 import Model
+import Tables
 
 /// Receives every record of the live topics and keeps only what concerns the files. Memory use therefore grows with the
 /// files, not with the topics.

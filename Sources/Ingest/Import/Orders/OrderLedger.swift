@@ -2,6 +2,7 @@
 // grows with the number of orders, not with the size of the files.
 import Intake
 import Model
+import Tables
 
 /// An order, accumulated from the rows read so far. Amounts are in minor units of its currency.
 struct Order {

@@ -1,6 +1,7 @@
 // Keeps the other names of the imported orders, by which another table or a live source may know the same sale.
 import Codec
 import Intake
+import Tables
 
 /// All keys are ledger indexes.
 final class OrderNames {

@@ -2,6 +2,7 @@
 // collects the orders of all tables. A guest is a buyer who has a name but no customer id.
 import Codec
 import Model
+import Tables
 
 extension OrderReader {
     /// The maximum length of an order number, in bytes. An event id consists of the order number and a time.

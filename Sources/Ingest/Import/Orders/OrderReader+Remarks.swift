@@ -1,4 +1,5 @@
 // Reads remarks such as `cancelled`, with which someone has struck an order off a hand-kept table.
+import Tables
 
 extension OrderReader {
     /// Returns whether `--no-sales` lists a remark that calls the row cancelled. The remark is then the row's status.

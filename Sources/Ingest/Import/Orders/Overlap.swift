@@ -1,6 +1,7 @@
 // Detects imported tables that list the same sales under different numbers, such as invoices and their payments. Only
 // tables with different layouts are compared. A table's layout is its list of columns.
 import Intake
+import Tables
 
 extension Importer {
     /// Throws if two tables seem to list the same sales, which would then be counted twice.

@@ -1,4 +1,5 @@
 // Accounts for every row and every amount of the imported tables. Each one is either imported or left out for a reason.
+import Tables
 
 /// A row count and the total amount in each currency. Returns and refunds count as negative amounts.
 struct Tally: Equatable {

@@ -1,5 +1,4 @@
 // Keeps apart different orders that have the same number, as when numbering restarts or two tills count separately.
-import Model
 
 final class SharedNumbers {
     /// The orders of each shared number with their ledger indexes, oldest first.

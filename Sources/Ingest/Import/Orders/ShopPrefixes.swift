@@ -2,6 +2,7 @@
 // so the import has to add them.
 import Codec
 import Intake
+import Tables
 
 package struct ShopPrefixes: Sendable, Equatable {
     private var orderPrefix = ""

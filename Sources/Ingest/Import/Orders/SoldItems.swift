@@ -1,5 +1,6 @@
 // Finds the order and the price of a returned item in the tables that list the sold items.
 import Codec
+import Tables
 
 struct SoldItems {
     /// All lines of one order with one item.

@@ -1,6 +1,7 @@
 // Reads one column that says whether customers may be contacted. It counts the distinct values for the report, and
 // never guesses what one of them means.
 import Model
+import Tables
 
 /// What a value says about a consent. The raw value is the option that lists such values.
 package enum ConsentMeaning: String, CaseIterable, Sendable {

@@ -1,4 +1,5 @@
 // Recognises the headers of consent columns in many languages, and whether a yes under them grants or refuses.
+import Tables
 
 struct ConsentHeader {
     enum Polarity {

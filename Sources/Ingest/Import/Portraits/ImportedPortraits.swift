@@ -3,6 +3,7 @@
 // attributes, then its dimensions.
 import Codec
 import Model
+import Tables
 
 final class ImportedPortraits {
     /// One value that belongs to an order or a profile.

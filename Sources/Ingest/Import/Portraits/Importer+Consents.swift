@@ -1,5 +1,6 @@
 // Makes sure that no refusal of a consent in the files is lost, whatever happens to the row that contains it.
 import Model
+import Tables
 
 /// A refusal in a row of an order table.
 struct OrderRowRefusal {

@@ -2,6 +2,7 @@
 // a customer export into `profile` events.
 import Codec
 import Model
+import Tables
 
 extension Importer {
     /// The attributes and dimensions that the events carry.

@@ -1,6 +1,7 @@
 // Reads a list of people who have all opted out (`--opt-outs`), and turns it into refusals. Only the email addresses are
 // read, so the list needs no header.
 import Model
+import Tables
 
 struct OptOutList {
     let name: String

@@ -2,6 +2,7 @@
 // table, and converts its values to the forms that rfmd's input events use.
 import Codec
 import Model
+import Tables
 
 struct PortraitColumn {
     /// An index into a combined list: first the schema's attributes, then its dimensions.

@@ -1,5 +1,6 @@
 // Describes where an imported row holds the value of a customer attribute or an order dimension, and extracts that
 // value.
+import Tables
 
 enum PortraitSource: Equatable {
     case cell(Int)

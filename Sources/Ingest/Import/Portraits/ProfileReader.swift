@@ -1,6 +1,7 @@
 // Reads the rows of a customer export as profiles (sets of attributes), and assigns each profile the customer id that
 // the imported orders use.
 import Model
+import Tables
 
 struct ProfileReader {
     private let table: Table

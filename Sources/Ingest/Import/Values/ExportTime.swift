@@ -1,6 +1,7 @@
 // Extracts the export time from a file name or a title, such as order_export_2025-10-28-08-00-12.csv,
 // Report-Nov-02-2025.csv or 导出时间：2025-10-02 09:00:00.
 import Model
+import Tables
 
 enum ExportTime {
     /// Returns all times in the text. Each is rounded up, so a date without a time means the end of that day. `order`

@@ -2,6 +2,7 @@
 // A currency is represented by its index in the `OrderLedger`, and -1 means none.
 import Intake
 import Model
+import Tables
 
 /// Parses the amounts of one table. It is not thread-safe.
 final class MoneyParser {

@@ -1,6 +1,6 @@
 // Converts the times in rows to timestamps, taking the time zone from the value, from its column or from the user.
-import Intake
 import Model
+import Tables
 
 /// A parsed time, and the latest moment that it could mean. For a date without a time, `timestamp` is noon and `latest`
 /// is the end of the day, but neither is later than now. In a column whose header says UTC, both are midnight instead.

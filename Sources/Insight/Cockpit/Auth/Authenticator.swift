@@ -4,6 +4,7 @@ import HTTPServer
 import Model
 import Reporting
 import Synchronization
+import Threads
 import Worker
 
 package final class Authenticator: Sendable {

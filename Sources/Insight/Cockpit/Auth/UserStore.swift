@@ -3,6 +3,7 @@
 import CSodium
 import Model
 import Synchronization
+import Threads
 import Worker
 
 package final class UserStore: CredentialStore, Sendable {

@@ -6,6 +6,7 @@ import History
 import Model
 import Reporting
 import Rules
+import Threads
 import Worker
 
 extension Cockpit {

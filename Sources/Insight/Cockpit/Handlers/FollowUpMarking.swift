@@ -6,6 +6,7 @@ import History
 import Intake
 import Model
 import Reporting
+import Threads
 import Worker
 
 /// The body of a request that sets or removes a mark.

@@ -5,6 +5,7 @@ import HTTPServer
 import Model
 import Reporting
 import Rules
+import Threads
 import Worker
 
 /// The end offsets of the daemon's output topics at one point in time.

@@ -8,6 +8,7 @@ import Intake
 import Model
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 package final class CampaignRecorder: Sendable {

@@ -4,6 +4,7 @@
 import Feed
 import History
 import Synchronization
+import Threads
 import Worker
 
 package final class TrialFeed: Sendable {

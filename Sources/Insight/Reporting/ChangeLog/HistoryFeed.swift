@@ -4,6 +4,7 @@ import Feed
 import History
 import Model
 import Synchronization
+import Threads
 import Worker
 
 package final class HistoryFeed: Sendable {

@@ -6,6 +6,7 @@ import History
 import Model
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 package final class HistoryQueries: Sendable {

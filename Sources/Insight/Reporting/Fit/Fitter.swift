@@ -5,6 +5,7 @@ import Codec
 import Model
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 package final class Fitter: Sendable {

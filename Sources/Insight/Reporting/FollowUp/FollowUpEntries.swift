@@ -5,6 +5,7 @@ import Engine
 import History
 import Model
 import Rules
+import Threads
 import Worker
 
 /// Computes the follow-up entries of one shard. It is only valid while that shard is being queried.

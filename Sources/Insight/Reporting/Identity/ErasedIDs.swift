@@ -4,6 +4,7 @@ import History
 import Intake
 import Model
 import Synchronization
+import Threads
 import Worker
 
 extension ErasedList {

@@ -3,6 +3,7 @@
 // customers' rows, and a compaction then purges the deleted data from the files.
 import History
 import Synchronization
+import Threads
 import Worker
 
 package final class StoreEraser: Sendable {

@@ -7,6 +7,7 @@ import History
 import Model
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 struct AggregateScan {

@@ -5,6 +5,7 @@ import History
 import Intake
 import Model
 import Rules
+import Threads
 import Worker
 
 package struct Alerts {

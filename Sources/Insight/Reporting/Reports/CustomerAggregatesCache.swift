@@ -3,6 +3,7 @@
 import Glibc
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 package final class CustomerAggregatesCache: Sendable {

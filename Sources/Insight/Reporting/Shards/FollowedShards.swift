@@ -5,6 +5,7 @@ import Codec
 import Engine
 import Model
 import Synchronization
+import Threads
 import Worker
 
 package final class FollowedShards: OrderKnowledge, Sendable {

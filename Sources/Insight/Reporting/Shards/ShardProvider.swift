@@ -3,6 +3,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 import Worker
 
 package protocol ShardProvider: Sendable {

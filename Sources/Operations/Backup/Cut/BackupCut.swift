@@ -8,6 +8,7 @@ import Codec
 import Engine
 import Model
 import Rules
+import Threads
 import Worker
 
 package final class BackupCut {

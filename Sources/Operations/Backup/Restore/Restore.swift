@@ -14,6 +14,7 @@ import Intake
 import Model
 import Rules
 import SnapshotStore
+import Threads
 import Worker
 
 package final class Restore {

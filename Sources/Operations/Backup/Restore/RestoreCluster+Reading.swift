@@ -1,6 +1,7 @@
 // Reads a cluster for a restore, and finds a backup's positions in its topics.
 import Intake
 import Model
+import Threads
 import Worker
 
 typealias Positions = [BackupManifest.Position]

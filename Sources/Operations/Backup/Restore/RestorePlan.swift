@@ -4,6 +4,7 @@ import Codec
 import Intake
 import Model
 import Rules
+import Threads
 import Worker
 
 package struct RestorePlan {

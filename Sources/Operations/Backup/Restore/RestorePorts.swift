@@ -3,6 +3,7 @@ import Codec
 import Model
 import Rules
 import SnapshotStore
+import Threads
 import Worker
 
 package struct RestoreOptions {

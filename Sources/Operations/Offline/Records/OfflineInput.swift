@@ -7,6 +7,7 @@ import Intake
 import Model
 import Registry
 import Settings
+import Threads
 import Worker
 
 package final class OfflineInput {

@@ -13,7 +13,7 @@ import Model
 import Reporting
 import Rules
 import TextIO
-import Worker
+import Threads
 
 package struct ExploredShop {
     /// The point in time that the cockpit shows, in ms.

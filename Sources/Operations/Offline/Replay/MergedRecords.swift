@@ -4,6 +4,7 @@ import Config
 import Intake
 import Model
 import Registry
+import Threads
 import Worker
 
 /// Merges sources while keeping the order within each. All customers share one clock. If the sources were read one

@@ -8,6 +8,7 @@ import Intake
 import Model
 import Registry
 import TextIO
+import Threads
 import Worker
 
 package final class Replayer {

@@ -1,6 +1,5 @@
 // A state file that can be queried without Kafka. `rfmd replay --state NAME.snapshot` writes it, and `rfmd query
 // --state` reads it.
-import Cockpit
 import Codec
 import Engine
 import Glibc

@@ -3,6 +3,7 @@ import CRDKafka
 import CThread
 import Glibc
 import Synchronization
+import Threads
 import Worker
 
 /// The state that librdkafka's callbacks reach through the opaque pointer. It lives as long as the client.

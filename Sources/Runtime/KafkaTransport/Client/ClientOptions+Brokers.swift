@@ -1,6 +1,7 @@
 // Creates the Kafka clients behind the `Brokers` port.
 import CRDKafka
 import Model
+import Threads
 import Worker
 
 extension ClientOptions: Brokers {

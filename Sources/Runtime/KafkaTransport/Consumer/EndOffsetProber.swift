@@ -4,6 +4,7 @@
 import CRDKafka
 import Glibc
 import Synchronization
+import Threads
 import Worker
 
 /// The prober runs two background threads per consumer. One queries all responsive partitions together. The other

@@ -2,6 +2,7 @@
 import CRDKafka
 import Glibc
 import Model
+import Threads
 import Worker
 
 /// The consumer group metadata of one generation, as required by `rd_kafka_send_offsets_to_transaction`.

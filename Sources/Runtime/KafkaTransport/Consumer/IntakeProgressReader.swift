@@ -5,6 +5,7 @@ import CRDKafka
 import Glibc
 import Model
 import Synchronization
+import Threads
 import Worker
 
 /// Each process has one reader, which has its own thread. The read-until time expires if the brokers are unreachable or

@@ -1,5 +1,6 @@
 // An idempotent producer that reports the outcome of each record, for an event loop that must never block.
 import CRDKafka
+import Threads
 import Worker
 
 package final class ConfirmingProducer: ConfirmingSink {

@@ -2,6 +2,7 @@
 import CRDKafka
 import Glibc
 import Model
+import Threads
 import Worker
 
 package final class TransactionalProducer: TransactionSink {

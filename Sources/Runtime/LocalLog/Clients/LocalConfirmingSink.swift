@@ -1,6 +1,7 @@
 // Stores webhooks in the embedded log, on a thread of its own. The records that arrive during one sync share the next,
 // so a burst needs few syncs and a single webhook waits for no timer.
 import Synchronization
+import Threads
 import Worker
 
 final class LocalConfirmingSink: ConfirmingSink {

@@ -1,5 +1,6 @@
 // Follows the intake's progress in the embedded log. The consumers that share a watch advance it on their own threads.
 import Synchronization
+import Threads
 import Worker
 
 final class LocalIntakeWatch: IntakeWatch {

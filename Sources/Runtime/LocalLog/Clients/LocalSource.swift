@@ -2,6 +2,7 @@
 //
 // A group needs no coordinator, because only one daemon runs on a log. Member N of M gets the partitions whose number
 // leaves N when divided by M, once, and keeps them.
+import Threads
 import Worker
 
 final class LocalMembership: Membership {

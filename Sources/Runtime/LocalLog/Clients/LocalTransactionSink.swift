@@ -1,5 +1,6 @@
 // A transactional producer for the embedded log. Nothing reaches the file before the commit.
 import SQLite
+import Threads
 import Worker
 
 final class LocalTransactionSink: TransactionSink {

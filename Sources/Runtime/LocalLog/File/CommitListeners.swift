@@ -1,6 +1,7 @@
 // Wakes the consumers of this process as soon as it appends to their partitions. They find the records of other
 // processes when their wait times out.
 import Synchronization
+import Threads
 import Worker
 
 final class CommitListener: Sendable {

@@ -4,6 +4,7 @@ import Glibc
 import Model
 import SQLite
 import Synchronization
+import Threads
 import Worker
 
 final class LogFile: Sendable {

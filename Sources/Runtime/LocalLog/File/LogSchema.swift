@@ -1,6 +1,7 @@
 // The tables of log.db. docs/development/formats/log.md describes each column.
 import Model
 import SQLite
+import Threads
 import Worker
 
 enum LogSchema {

@@ -1,5 +1,6 @@
 // Collects the records of one transaction in memory, and appends them to the file.
 import SQLite
+import Threads
 import Worker
 
 final class PendingRecords {

@@ -2,6 +2,7 @@
 // committer owns the transactional producer and commits one batch at a time.
 import Model
 import Synchronization
+import Threads
 
 /// Writes a batch as the messages of a transaction. Only the committer's executor uses it.
 protocol TransactionWriter: AnyObject, SendableMetatype {

@@ -3,6 +3,7 @@
 // can block on open transactions and slow brokers.
 import Rules
 import Synchronization
+import Threads
 
 package final class FitWatcher: Sendable {
     private let catalog: FitCatalog

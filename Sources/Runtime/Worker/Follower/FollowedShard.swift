@@ -5,6 +5,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 final class FollowedShard {
     /// The reason why a shard cannot be followed at the moment.

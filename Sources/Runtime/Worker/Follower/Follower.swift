@@ -5,6 +5,7 @@ import Codec
 import Engine
 import Model
 import Synchronization
+import Threads
 
 /// A view of a shard at a batch boundary, for queries. It is valid only during the call that receives it, and the
 /// caller must not modify `engine`, which holds the customers.

@@ -2,6 +2,7 @@
 // copy of the daemon's per-partition state (shards) by replaying the journal topic.
 import Codec
 import Model
+import Threads
 
 package struct FollowerOptions: Sendable {
     /// The follower's zero-based index within the process.

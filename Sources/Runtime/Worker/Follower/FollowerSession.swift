@@ -4,6 +4,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 final class FollowerSession {
     private let follower: Follower

@@ -8,6 +8,7 @@
 import Codec
 import Intake
 import Model
+import Threads
 
 final class IntakeAssignment {
     private var options: IntakeOptions

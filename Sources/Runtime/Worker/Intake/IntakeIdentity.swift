@@ -7,6 +7,7 @@
 import Codec
 import Intake
 import Model
+import Threads
 
 final class IntakeIdentity {
     let router: CustomerRouter

@@ -5,6 +5,7 @@ import CMemory
 import Codec
 import Intake
 import Model
+import Threads
 
 final class IntakeMapper {
     /// A reading of the wall clock, and whether the clock is steady or may still be corrected.

@@ -4,6 +4,7 @@
 import Codec
 import Intake
 import Model
+import Threads
 
 package struct IntakeOptions: Sendable {
     package var sources: [SourceMapping]

@@ -3,6 +3,7 @@
 // group decides which one.
 import Model
 import Synchronization
+import Threads
 
 package final class IntakeStage: Sendable {
     /// The options for the next session.

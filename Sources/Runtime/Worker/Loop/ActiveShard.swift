@@ -3,6 +3,7 @@
 // records, starting from the last snapshot.
 import Codec
 import Model
+import Threads
 
 final class ActiveShard {
     let shard: Shard

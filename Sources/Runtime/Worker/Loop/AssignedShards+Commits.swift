@@ -3,6 +3,7 @@
 // sealed, no more slices can be added to it, and the committer commits it on another thread.
 import Codec
 import Model
+import Threads
 
 extension AssignedShards {
     /// True if a shard has applied slices that have not been submitted to the committer.

@@ -2,6 +2,7 @@
 // failure. A shard is the customer state of one partition.
 import Codec
 import Model
+import Threads
 
 extension AssignedShards {
     /// Commits each new shard's first journal record, the genesis, and starts fetching at the recovered offsets.

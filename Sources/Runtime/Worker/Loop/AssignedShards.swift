@@ -7,6 +7,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 final class AssignedShards {
     let session: SessionContext

@@ -1,5 +1,6 @@
 // A worker's membership of the consumer group. It reports rebalances and detects when another process has replaced this
 // static member.
+import Threads
 
 /// The partitions that the group assigned to this worker.
 struct Assignment {

@@ -3,6 +3,7 @@
 // customer state of one partition.
 import Model
 import Synchronization
+import Threads
 
 package final class JournalTrimmer: Housekeeper {
     private struct Request {

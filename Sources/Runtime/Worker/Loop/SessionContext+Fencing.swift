@@ -1,6 +1,7 @@
 // Determines whether a worker's producer or static group member was fenced by a second process, or by a delayed request
 // of its own.
 import Model
+import Threads
 
 extension SessionContext {
     /// Returns the failure to act on after the producer or the group member was fenced.

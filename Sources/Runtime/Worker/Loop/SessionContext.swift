@@ -3,6 +3,7 @@
 import Codec
 import Model
 import Rules
+import Threads
 
 struct SessionContext {
     let options: WorkerOptions

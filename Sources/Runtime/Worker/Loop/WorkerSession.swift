@@ -2,6 +2,7 @@
 // shards. A shard is the partition's customer state. A session starts with new Kafka clients and ends with a failure or
 // a stop request. All of this code runs on the worker's thread.
 import Model
+import Threads
 
 final class WorkerSession {
     let context: SessionContext

@@ -1,4 +1,5 @@
 // The only way for rfmd to reach its topics, whether Kafka (KafkaTransport) or the embedded log (LocalLog) holds them.
+import Threads
 
 /// The topics, as one instance of a consumer group sees them. Admin clients, readers and plain producers close when they
 /// are released. On Kafka, a client's id is `rfmd-NAME`, or `rfmd-INSTANCE-ROLE`.

@@ -1,5 +1,6 @@
 // What commands and backups ask about partitions, beyond the reading that a worker needs.
 import Glibc
+import Threads
 
 package protocol WatermarkReader: LogReader {
     /// Returns the headers of the record that `read` is passing to its `body`.

@@ -16,6 +16,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 final class ProfileRepair {
     /// The search for stale keys, which are the keys that have a profile in the topic and should have none.

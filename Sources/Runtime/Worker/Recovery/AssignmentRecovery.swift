@@ -5,6 +5,7 @@ import Codec
 import Intake
 import Model
 import Synchronization
+import Threads
 
 struct AssignmentRecovery {
     let session: SessionContext

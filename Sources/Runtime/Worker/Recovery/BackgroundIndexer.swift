@@ -1,5 +1,6 @@
 // Builds the customer index on a background executor while the worker continues restoring customers from a snapshot.
 import Engine
+import Threads
 
 /// This class must be used from a single thread. Only `completed` is shared with the executor, and it is guarded by
 /// `lock`.

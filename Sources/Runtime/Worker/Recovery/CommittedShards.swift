@@ -3,6 +3,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 package struct CommittedShards {
     /// A shard's customers, with its journal record and its rules versions as Kafka stores them.

@@ -1,6 +1,7 @@
 // Ends the transactions that the coordinator has completed without writing their markers
 // (docs/development/decisions/0010). Workers and the intake do this before they read their state.
 import Model
+import Threads
 
 /// Decides when to abort in the partitions that have an open transaction, and does so.
 ///

@@ -5,6 +5,7 @@
 import Codec
 import Intake
 import Model
+import Threads
 
 package struct IdentityCheck: Sendable {
     private let group: String

@@ -4,6 +4,7 @@ import Codec
 import Engine
 import Intake
 import Model
+import Threads
 
 extension LogReader {
     /// Returns a sentence that names the period of the deleted records of these partitions.

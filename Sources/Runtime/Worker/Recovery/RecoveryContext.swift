@@ -5,6 +5,7 @@ import Codec
 import Engine
 import Model
 import Rules
+import Threads
 
 /// The reason why a shard's state cannot be restored.
 enum RecoveryError: Error {

@@ -17,6 +17,7 @@ import Engine
 import Intake
 import Model
 import Rules
+import Threads
 
 /// The inputs to one attempt at recovering a shard, read in the order described above.
 struct ShardRecoveryInputs {

@@ -7,6 +7,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 struct ShardRestore {
     let context: RecoveryContext

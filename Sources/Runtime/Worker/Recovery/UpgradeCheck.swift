@@ -8,6 +8,7 @@
 import Codec
 import Model
 import Rules
+import Threads
 
 package struct UpgradeCheck {
     private let context: RecoveryContext

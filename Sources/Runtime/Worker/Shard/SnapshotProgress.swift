@@ -2,6 +2,7 @@
 // keeps applying groups of records, which are called slices.
 import Engine
 import Model
+import Threads
 
 final class SnapshotProgress {
     /// The time budget per step, in ms.

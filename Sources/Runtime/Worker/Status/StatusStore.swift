@@ -3,6 +3,7 @@
 import Codec
 import Model
 import Synchronization
+import Threads
 
 /// The consumer lag of one partition.
 package struct PartitionLag: Sendable, Equatable {

@@ -3,6 +3,7 @@
 import Codec
 import Engine
 import Model
+import Threads
 
 struct WorkerReporter {
     private static let statusIntervalMilliseconds: Int64 = 200

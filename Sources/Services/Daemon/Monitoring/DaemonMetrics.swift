@@ -1,16 +1,19 @@
 // The daemon's Prometheus metrics, as listed in docs/metrics.md. The names are a public interface that dashboards and
 // alerts rely on. A shard is the customer state of one partition, and the intake is the stage that maps source records
 // and repartitions them by customer.
-import Cockpit
 import Codec
 import Config
 import Engine
+import Folders
+import Hosting
 import LocalLog
 import Model
+import Processes
 import Reporting
 import Rules
 import Settings
 import Telemetry
+import Threads
 import Worker
 
 struct DaemonMetrics {

@@ -2,8 +2,10 @@
 import Codec
 import Config
 import HTTPServer
+import Hosting
 import LocalLog
 import Model
+import Processes
 import Settings
 import Synchronization
 import Telemetry

@@ -5,6 +5,7 @@ import History
 import Model
 import SnapshotStore
 import Synchronization
+import Webhooks
 import Worker
 
 struct DeliverBench {

@@ -4,6 +4,7 @@ import HTTPClient
 import HTTPServer
 import Model
 import Synchronization
+import Threads
 import Worker
 
 enum ExportBench {

@@ -3,6 +3,7 @@
 import Glibc
 import Model
 import Synchronization
+import Threads
 import Worker
 
 /// Sends records at a steady rate for a fixed time. Every record is a new customer's first purchase, so each one

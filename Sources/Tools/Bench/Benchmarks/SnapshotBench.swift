@@ -4,6 +4,7 @@ import Glibc
 import Model
 import SnapshotStore
 import Synchronization
+import Threads
 import Worker
 
 /// Runs a worker that loads its customers and then keeps applying clicks and purchases while it writes snapshots of its

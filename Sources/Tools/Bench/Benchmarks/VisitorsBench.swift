@@ -2,6 +2,7 @@
 // process includes the intake. The stream lasts ten times `visitors.keep`.
 import HTTPClient
 import Model
+import Threads
 import Worker
 
 struct VisitorsBench {

@@ -5,6 +5,7 @@ import HTTPClient
 import Model
 import SnapshotStore
 import Synchronization
+import Threads
 import Worker
 
 /// This class is `Sendable` because only the owner starts and stops the child process.

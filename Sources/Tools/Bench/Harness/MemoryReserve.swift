@@ -1,6 +1,7 @@
 // Keeps memory resident until a benchmark needs it.
 import CMemory
 import Synchronization
+import Threads
 import Worker
 
 /// Keeps the host's page allocation time out of a measurement.

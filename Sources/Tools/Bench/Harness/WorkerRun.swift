@@ -5,6 +5,7 @@ import Engine
 import Model
 import Rules
 import Synchronization
+import Threads
 import Worker
 
 final class WorkerRun {

@@ -2,6 +2,7 @@
 // checks detect it. Mutation.swift lists the mutations.
 import Codec
 import Model
+import Threads
 import Worker
 
 final class MutantSource: RecordSource, @unchecked Sendable {

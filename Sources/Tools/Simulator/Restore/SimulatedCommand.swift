@@ -4,6 +4,7 @@ import Codec
 import Engine
 import Model
 import SnapshotStore
+import Threads
 import Worker
 
 struct SimulatedCommand: RestoreCluster, RestorePorts {

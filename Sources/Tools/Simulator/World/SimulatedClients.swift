@@ -4,6 +4,7 @@ import Backup
 import Codec
 import Model
 import SnapshotStore
+import Threads
 import Worker
 
 /// The network between one process and the brokers. Requests and responses are delayed and may be lost.

@@ -4,6 +4,7 @@ import Model
 import Rules
 import SnapshotStore
 import Synchronization
+import Threads
 import Worker
 
 /// This class can be `Sendable` because a simulation is single-threaded.

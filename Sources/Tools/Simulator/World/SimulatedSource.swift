@@ -1,5 +1,6 @@
 // The simulated consumer, which is a member of the simulated group and serves as a worker's `RecordSource`.
 import Model
+import Threads
 import Worker
 
 /// A consumer that uses timers to simulate the work of librdkafka's background threads: heartbeats, fetching and end

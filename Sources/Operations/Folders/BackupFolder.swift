@@ -1,0 +1,130 @@
+// Names and rotates the backups in `backup.folder`, and knows when the last good one was made.
+import Backup
+import Codec
+import Glibc
+import Model
+import Settings
+import Telemetry
+import TextIO
+
+package struct BackupFolder: Sendable {
+    /// Nil if no folder is configured.
+    package let path: String?
+    private let prefix: String
+    private let keep: Int
+    private let within: Int64?
+    /// An empty file whose modification time is that of the last backup to a file or pipe of the operator's choice.
+    private let marker: String
+    /// An empty file whose modification time is that of the last recount. It shows that a start without state is
+    /// intended.
+    private var recountMarker: String { "\(snapshots)/.\(prefix)last-recount" }
+    private let snapshots: String
+
+    private static let day = CivilTime.millisecondsPerDay
+
+    package init(_ settings: Settings) {
+        (path, keep, within) = (settings.backup.folder, settings.backup.keep, settings.erasure?.within)
+        prefix = "\(settings.kafka.group.percentEncoded)-"
+        snapshots = settings.snapshots.folder.value
+        marker = "\(snapshots)/.\(prefix)last-backup"
+    }
+
+    /// Creates the folder, and returns the path for a backup. A backup with a `label` of small letters, such as an
+    /// incomplete one, does not count as good and never displaces one that does.
+    package func newPath(at time: Int64, label: String? = nil) throws(TextFailure) -> String {
+        guard let path else { throw TextFailure(text: "name a file, or set backup.folder in the configuration") }
+        try ServiceFile.createFolder(path)
+        let stamp = CivilTime.text(time).replacing(":", with: "_")
+        return "\(path)/\(prefix)\(stamp)\(label.map { "-\($0)" } ?? "")\(BackupFormat.suffix)"
+    }
+
+    /// The files that `newPath` has named for this group, newest first. `kind` is the label, or ends with `.tmp`.
+    var files: [(path: String, time: Int64, kind: Substring)] {
+        guard let path else { return [] }
+        let pattern = /(\d{4}-\d\d-\d\dT[\d_.]{12}Z)(-[a-z]+|)\.rfmbackup(\.\d+\.tmp)?/
+        return (Files.names(inFolder: path) ?? []).filter { $0.hasPrefix(prefix) }.sorted(by: >).compactMap { name in
+            guard let match = name.dropFirst(prefix.count).wholeMatch(of: pattern),
+                let named = CivilTime.parse(String(match.1.replacing("_", with: ":"))),
+                let modified = BackupFolder.modified("\(path)/\(name)")
+            else { return nil }
+            return ("\(path)/\(name)", min(named, modified), match.3 ?? match.2)
+        }
+    }
+
+    private static func modified(_ path: String) -> Int64? {
+        var status = stat()
+        guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
+        return status.st_mtim.milliseconds
+    }
+
+    package func add(to metrics: inout MetricsText) {
+        let last = [newestTime, BackupFolder.modified(marker)].compactMap(\.self).max()
+        if path == nil && last == nil { return }
+        metrics.add("rfmd_backup_scheduled", .gauge, "1 if backup.folder is set.", path == nil ? 0 : 1)
+        metrics.add(
+            "rfmd_backup_last_success_timestamp_seconds", .gauge, "When the last good backup was made, or 0.",
+            Double(last ?? 0) / 1_000)
+    }
+
+    /// Records a good backup outside the folder, if this user may write to the snapshot folder.
+    package func noteBackupElsewhere() { touch(marker) }
+
+    package func noteRecount() throws(TextFailure) {
+        if files.isEmpty { return }
+        try ServiceFile.createFolder(snapshots)
+        touch(recountMarker)
+    }
+
+    /// The newest complete backup.
+    package var newest: String? { completeBackups.first }
+
+    /// When the newest complete backup was made, in ms.
+    package var newestTime: Int64? { files.first { $0.kind.isEmpty }?.time }
+
+    /// The newest backup, if there is no snapshot and no recount has followed it.
+    package var onlyState: String? {
+        if Files.names(inFolder: snapshots)?.contains(where: { $0.hasSuffix(".snapshot") }) == true { return nil }
+        return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker) ?? .min }?.path
+    }
+
+    /// Names the last recount, if the backup's state is from before it.
+    package func recountUndone(by backup: BackupManifest) -> String? {
+        guard let time = Self.modified(recountMarker), backup.shards.allSatisfy({ $0.record.genesis.createdAt < time })
+        else { return nil }
+        return "the recount of \(CivilTime.text(time)), so recount again if you still need it"
+    }
+
+    private func touch(_ marker: String) {
+        unlink(marker)
+        close(open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
+    }
+
+    /// The age in ms beyond which a copy of the state could outlast `erasure.within` if one nightly run is missed.
+    var maxAge: Int64? { within.map { max($0 - 2 * Self.day, $0 / 3) } }
+
+    /// The paths of the backups that were complete when they were made, newest first.
+    package var completeBackups: [String] { files.filter(\.kind.isEmpty).map(\.path) }
+
+    /// Deletes surplus and abandoned files, and those beyond `maxAge`, even if that leaves none. `now` is the start of
+    /// this run. Returns the problems.
+    package func rotate(now: Int64) -> [String] {
+        let maxAge = maxAge ?? .max
+        var counts: [Substring: Int] = [:]
+        return files.compactMap { file in
+            // A file that a wrong clock has dated ahead must not displace today's.
+            if file.time < now + Self.day { counts[file.kind, default: 0] += 1 }
+            let isSurplus = file.kind.hasSuffix(".tmp") ? now - file.time > Self.day / 2 : counts[file.kind] ?? 0 > keep
+            guard isSurplus || now - file.time > maxAge, unlink(file.path) != 0, errno != ENOENT else { return nil }
+            return "cannot delete the old backup \(file.path): \(String(cString: strerror(errno)))"
+        }
+    }
+
+    package var scheduleWarning: String? {
+        path == nil || within ?? .max >= 2 * Self.day
+            ? nil : "a nightly rotation cannot meet erasure.within: run 'rfmd backup' at least twice within that time"
+    }
+}
+
+extension timespec {
+    var milliseconds: Int64 { Int64(tv_sec) * 1_000 + Int64(tv_nsec) / 1_000_000 }
+}

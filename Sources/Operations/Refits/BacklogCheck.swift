@@ -1,0 +1,54 @@
+// Checks, before a scheduled `rfmd fit`, that the daemon has caught up with its input topics. A model that is trained
+// on a partly loaded order history would misrepresent the shop.
+import Codec
+import Config
+import Intake
+import Model
+import Offline
+import Worker
+
+package enum BacklogCheck {
+    /// How long to wait for the daemon to process the existing backlog, in ms.
+    private static let timeoutMilliseconds: Int64 = 10_000
+
+    /// Returns a partition that still has unprocessed records after the timeout, or nil if the daemon has caught up.
+    package static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
+        let client = configuration.brokers(instance: "fit")
+        // Check the intake (the mapping and repartition stage) first, because its output is one of the topics checked
+        // next.
+        if let source = try partition(of: configuration.sources.map(\.topic), client.ofIntake) { return source }
+        return try partition(of: configuration.version.mappings.map(\.topic), client)
+    }
+
+    private static func partition(of topics: [String], _ client: any Brokers) throws(TextFailure)
+        -> TopicPartition?
+    {
+        if topics.isEmpty { return nil }
+        let partitions = topics.flatMap(try client.ask(client.topics()).partitions)
+        let reader = try client.ask(client.reader())
+        let lag = try client.ask(reader.lag(in: partitions, timeout: timeoutMilliseconds))
+        for partition in partitions {
+            if let offsets = lag[partition], try client.ask(hasRecord(partition, offsets, reader)) { return partition }
+        }
+        return nil
+    }
+
+    /// Returns true if the offset range contains a record. Lag alone does not prove that it does: an idle group does
+    /// not commit past transaction markers, and offsets may also belong to aborted or deleted records.
+    private static func hasRecord(
+        _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: any TopicReader
+    ) throws(TransportFailure) -> Bool {
+        var isFound = false
+        let noProgress: () throws(TransportFailure) -> Void = {}
+        do throws(TransportFailure) {
+            try reader.readSkippingDeleted(
+                partition, from: offsets.lowerBound, end: offsets.upperBound, progress: noProgress
+            ) {
+                (_: RawRecord) throws(TransportFailure) in
+                isFound = true
+                throw .abort("one record is enough")
+            }
+        } catch { if !isFound { throw error } }
+        return isFound
+    }
+}

@@ -1,0 +1,244 @@
+// A recount deletes the customers' state, so that the daemon recomputes it from the inputs on its next start. It
+// leaves shards that know what subscribers were told, and the daemon ends by emitting the differences.
+import Backup
+import Codec
+import Config
+import Folders
+import Glibc
+import Intake
+import Model
+import Offline
+import Settings
+import SnapshotStore
+import TextIO
+import Topics
+import Worker
+
+package struct Recount {
+    /// What the operator has asked for.
+    package struct Choices {
+        package var acceptsLoss = false
+        package var keepsOrders = false
+        /// Subscribers get no corrections, and nothing of the state is restored.
+        package var isFromScratch = false
+        package var undoesAllMerges = false
+        /// The ids whose merges are undone.
+        package var undoneMerges: [String] = []
+
+        package init() {}
+    }
+
+    /// Spells one of rfmd's commands as the operator would have to type it.
+    package typealias CommandSpelling = (_ words: [String], _ operands: [String]) -> String
+
+    private let configuration: Configuration
+    private let choices: Choices
+    private let spell: CommandSpelling
+    /// Asks the operator a question, and returns false if the recount must not go on.
+    private let confirm: (String) -> Bool
+    private let client: any Brokers
+    private let outputs: OutputTopics
+    private var mayHavePlaybooks: Bool {
+        !configuration.version.playbooks.isEmpty || configuration.settings.cockpit.allowsEditing
+    }
+    private var deletion: StateDeletion { StateDeletion(configuration: configuration, client: client) }
+
+    package init(
+        _ configuration: Configuration, _ choices: Choices, spell: @escaping CommandSpelling,
+        confirm: @escaping (String) -> Bool
+    ) {
+        self.configuration = configuration
+        self.choices = choices
+        self.spell = spell
+        self.confirm = confirm
+        client = configuration.brokers(instance: "recount")
+        outputs = configuration.outputs
+    }
+
+    package func run() throws(TextFailure) {
+        do { try checkAndRecount() } catch {
+            throw (error as? TransportFailure).map(client.failure) ?? TextFailure(text: failureText(error))
+        }
+    }
+
+    private func checkAndRecount() throws {
+        if configuration.emitFrom != nil {
+            throw TextFailure(
+                text:
+                    "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
+            )
+        }
+        let inputs = try RecountInputs(configuration)
+        let losses = try RecountLosses(configuration, inputs, choices)
+        try losses.check(acceptsLoss: choices.acceptsLoss)
+        let versions = try VersionsTopic(configuration)
+        let isRestoring = try versions?.read().isRestoring == true
+        let hasKeptFile = try isRestoring && findKeptFile()
+        // An interrupted run has passed these checks, and has since deleted some of what they look at.
+        let hasBegun = hasKeptFile || access(scratchMarkPath(inputs), F_OK) == 0
+        if !hasBegun && inputs.hasState { try losses.checkUndoing(choices.undoneMerges) }
+        try inputs.check(acceptsLoss: choices.acceptsLoss || hasBegun, keepsOrders: choices.keepsOrders)
+        let isResumed = hasKeptFile && !choices.isFromScratch
+        try client.ask(deletion.awaitEmptyGroup())
+        if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
+        if !hasBegun { try confirmLossOfHeldActions() }
+        let kept = isResumed ? nil : TemporaryPath(keptPath)
+        let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
+        // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
+        // has just started. If a later step fails, the command can safely be run again.
+        try client.ask(deletion.deleteConsumerGroups())
+        printOut("deleted: the record of how far '\(client.group)' has read its inputs\n")
+        try BackupFolder(configuration.settings).noteRecount()
+        if restore == nil {
+            close(open(scratchMarkPath(inputs), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600))
+        } else {
+            kept?.keep()
+            try versions?.write([RestoreMarker.record(group: client.group, isSet: true)])
+        }
+        if !losses.aliases.isEmpty || configuration.mayKeepContacts {
+            try versions?.prepareRecount(configuration, aliases: losses.aliases)
+        }
+        printOut(losses.commands(spell))
+        let keepsMerges = !losses.keptMerges.isEmpty
+        if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
+        let deletesProfiles = try movesProfiles()
+        if deletesProfiles { try deletion.deleteTopics([outputs.profiles]) }
+        let topics = stateTopics(includingRequests: losses.ownsTopics)
+        try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
+        // A restore replaces the snapshots itself, once it has set its marker.
+        if restore == nil { try deletion.setSnapshotsAside() }
+        // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
+        try client.ask(deletion.supersedeDeadLetters())
+        try restore?()
+        // This record also voids the profile markers before it.
+        if isRestoring || deletesProfiles {
+            try versions?.write([RestoreMarker.record(group: client.group, isSet: false)])
+        }
+        deletion.deleteKeptFiles()
+        // Either the former input's orders are gone, or the new state says that it outlives its inputs.
+        ReplacedInputNote(configuration.settings).remove()
+        printOutlook(correctsSubscribers: restore != nil)
+    }
+
+    /// The history of a shop on the embedded log usually comes from an import, which no input holds. Scripts for Kafka
+    /// rely on a recount that does not ask.
+    private func requireChoiceAboutImports() throws(TextFailure) {
+        guard client.isEmbedded, !configuration.sources.isEmpty else { return }
+        if choices.keepsOrders || choices.acceptsLoss || choices.isFromScratch { return }
+        throw TextFailure(
+            text: "a recount deletes all imported orders. Use --keep-orders to keep them, "
+                + "or --accept-loss to delete them and import them again")
+    }
+
+    /// A recount forgets all waits. While orders may be missing, these are the win-backs of the whole outage.
+    private func confirmLossOfHeldActions() throws {
+        guard configuration.settings.contact.waitsForOrders != nil, mayHavePlaybooks,
+            try IntakeTopic(name: outputs.intake, client: client).sourceWatch(configuration).areActionsHeld
+        else { return }
+        printError(
+            "warning: actions are waiting for missing orders, and a recount drops them, so those customers get no win-back. "
+                + "To keep them, first start rfmd, do what 'rfmd status' says, and recount once they have gone out.\n")
+        if !confirm("Recount now?") { throw TextFailure(text: "nothing was changed") }
+    }
+
+    private func printOutlook(correctsSubscribers: Bool) {
+        printOut(
+            "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n")
+        printOut(
+            correctsSubscribers
+                ? "It then emits one event for each rung, warning, tag or pending downgrade that differs from the last one published.\n"
+                : "Your other systems get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
+        )
+        if mayHavePlaybooks {
+            printOut(
+                "Playbooks lose their waits\(correctsSubscribers ? "" : " and open actions"). Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
+            )
+        }
+        if !configuration.sources.isEmpty && !choices.keepsOrders {
+            printOut(
+                "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
+            )
+        }
+    }
+
+    /// The reduced backup, with or without orders. It is valid only while the `RestoreMarker` keeps the daemon out.
+    private func keptPath(withOrders: Bool) -> String {
+        deletion.keptPath(of: "recount") + (withOrders ? "" : ".announced")
+    }
+
+    private var keptPath: String { keptPath(withOrders: choices.keepsOrders) }
+
+    /// An empty file that shows that a recount without a restore was interrupted, so that the state is no longer whole.
+    /// It is named after the newest snapshot, so it says nothing once the daemon has written another.
+    private func scratchMarkPath(_ inputs: RecountInputs) -> String {
+        "\(deletion.keptPath(of: "recount")).begun-\(inputs.snapshotTime ?? 0)"
+    }
+
+    /// Returns true if an interrupted recount has left the file that this one would write.
+    private func findKeptFile() throws(TextFailure) -> Bool {
+        let other = keptPath(withOrders: !choices.keepsOrders)
+        guard access(other, F_OK) == 0 else { return access(keptPath, F_OK) == 0 }
+        throw TextFailure(
+            text: choices.keepsOrders
+                ? "an interrupted recount has kept no orders: leave out --keep-orders, or run 'rfmd restore' first"
+                : "an interrupted recount has kept orders: add --keep-orders, or delete \(other)")
+    }
+
+    /// Saves and reduces the state. Returns the step that restores the result, or nil if the daemon is to begin with
+    /// nothing.
+    private func saveAndPlan(_ inputs: RecountInputs, hasBegun: Bool) throws -> (() throws -> Void)? {
+        for withOrders in [false, true] { unlink(keptPath(withOrders: withOrders)) }
+        let saving = RecountSaving(configuration: configuration, inputs: inputs, acceptsLoss: choices.acceptsLoss)
+        let saved = try saving.backUp(mayFail: choices.acceptsLoss || hasBegun)
+        if choices.isFromScratch { return nil }
+        var isDamaged = false
+        do {
+            guard let state = try saving.reduce(saved, to: keptPath, keepsOrders: choices.keepsOrders) else {
+                return nil
+            }
+            isDamaged = !state.stateOmissions.isEmpty
+            if isDamaged {
+                saving.warn(
+                    "the state is damaged, so some corrections may be missing: load all customers again (rfmd deliver sync)"
+                )
+            }
+            return try planRestore()
+        } catch {
+            if choices.keepsOrders { throw error }
+            // A damaged state is a reason for a recount, so it must not prevent one.
+            if isDamaged { return nil }
+            let reason = (error as? TransportFailure).map(client.failure)?.text ?? failureText(error)
+            throw TextFailure(text: "\(reason). Or use --from-scratch, after which subscribers get no corrections")
+        }
+    }
+
+    /// Checks that the reduced backup can be restored, and returns the step that does it.
+    private func planRestore() throws -> () throws -> Void {
+        let ports = try LiveRestorePorts(configuration)
+        var options = ports.options
+        options.isRecount = true
+        let plan = { try Restore(options, $0 as LiveRestorePorts, open: { try BackupReader(path: keptPath) }) }
+        try ports.checkTopics(plan(ports).plan)
+        return {
+            // These clients have never seen the deleted topics.
+            let ports = try LiveRestorePorts(configuration)
+            try ports.run(plan(ports))
+        }
+    }
+
+    /// The topic of erased ids is never deleted, because erased customers would reappear when the inputs are read again.
+    private func stateTopics(includingRequests: Bool) -> [String] {
+        // Without an intake, topics with the other names may belong to another application.
+        if configuration.sources.isEmpty { return [outputs.journal] }
+        return [outputs.journal, outputs.events, outputs.intake]
+            + (includingRequests ? [outputs.requests, outputs.relay] : [])
+    }
+
+    /// Returns true if the partition count changes, which would put a key of the profiles topic into two partitions.
+    private func movesProfiles() throws -> Bool {
+        guard configuration.version.writesProfiles else { return false }
+        let counts = try client.topics()
+        let next = configuration.directInputs.first.flatMap { counts[$0] } ?? configuration.eventPartitions
+        return Set([next, counts[outputs.journal], counts[outputs.profiles]].compactMap(\.self)).count > 1
+    }
+}

@@ -1,0 +1,229 @@
+// Chooses what `rfmd restore` restores. That is the backup alone as long as Kafka can supply what followed it, and
+// otherwise the backup together with the newer snapshots on this machine.
+import Backup
+import Config
+import Folders
+import Glibc
+import Intake
+import Model
+import Processes
+import Settings
+import SnapshotStore
+import TextIO
+import Threads
+import Worker
+
+package final class RestoreSource {
+    package typealias Opener = ComposedBackup.Opener
+    package typealias Planner = (@escaping Opener) throws -> Restore
+
+    package enum Snapshots: Equatable {
+        /// Whichever are newest, if Kafka makes them necessary.
+        case newest
+        case ignored
+        case inFolder(String)
+    }
+
+    private let configuration: Configuration
+    private let options: RestoreOptions
+    private let choice: Snapshots
+    private let folders: SnapshotFolders
+    private let scratch: ScratchFolder
+    /// What the plan says about the choice.
+    private var choices: [String] = []
+    /// Whether the copy beside the snapshots has supplied the edits, fits and erasures since the backup.
+    package private(set) var hasNewerTopics = false
+    package private(set) var usesSnapshots = false
+
+    /// A backup of what Kafka still had when a restore without any backup began.
+    private static let remains = "remains\(BackupFormat.suffix)"
+
+    package init(_ configuration: Configuration, _ options: RestoreOptions, snapshots: Snapshots = .newest) throws {
+        (self.configuration, self.options, choice) = (configuration, options, snapshots)
+        folders = SnapshotFolders(configuration.settings)
+        scratch = try ScratchFolder()
+    }
+
+    /// The sentences that this adds to the plan.
+    package var steps: [String] {
+        guard let aside = folders.describeCurrent(now: TrustedClock().now()) else { return choices }
+        let age = folders.current.map { " Their state is from \(CivilTime.text($0.newest.time))." } ?? ""
+        return choices + ["Set aside \(aside).\(age)", "  \(StateDeletion.use(of: folders.nextFolder))"]
+    }
+
+    package var nothingFound: TextFailure {
+        let places = choice == .ignored ? "" : ", and \(folders.path) has no snapshot"
+        let reason = "there is nothing to restore: backup.folder has no intact backup\(places). Name a FILE."
+        return TextFailure(text: (choices + [reason]).joined(separator: "\n"))
+    }
+
+    /// Returns the restore of `file`, or of the newest state if that is nil. Returns nil if there is no state.
+    ///
+    /// Only the plan of the backup alone shows whether Kafka can supply what followed it. If the disk has to help,
+    /// `plan` is called a second time, for the composed backup, and that result counts.
+    package func restore(_ file: Opener?, plan: Planner) throws -> Restore? {
+        let chosen =
+            switch choice {
+            case .newest: try restoreNewest(file, plan)
+            case .ignored: try (file ?? newestBackup()).map { try add(nil, to: $0, plan($0), plan) }
+            case .inFolder(let path): try restore(folder: path, file, plan)
+            }
+        if let chosen, let undone = BackupFolder(configuration.settings).recountUndone(by: chosen.plan.backup) {
+            choices.append("UNDO \(undone).")
+        }
+        return chosen
+    }
+
+    private func restoreNewest(_ file: Opener?, _ plan: Planner) throws -> Restore? {
+        let sets = folders.all
+        guard let base = try file ?? newestBackup() ?? sets.first.flatMap(remains) else {
+            return try sets.first.flatMap { try compose(nil, $0) }.map(plan)
+        }
+        let plain = try plan(base)
+        let backup = plain.plan.backup
+        guard lacksInputs(plain.plan) else { return try add(nil, to: base, plain, plan) }
+        // A file that the operator names may be of another shop than this machine's snapshots, so they must continue
+        // its state.
+        let found = file == nil ? sets.first : sets.first { $0.snapshots.continues(backup) }
+        if let newest = sets.first, newest.folders != found?.folders, newest.newest.time > backup.time {
+            let folder = ShellText.word(newest.folders[0])
+            choices.append("NOT use newer snapshots, which are of another state. '--snapshots \(folder)' uses them.")
+        }
+        return try add(found, to: base, plain, plan)
+    }
+
+    private func restore(folder: String, _ file: Opener?, _ plan: Planner) throws -> Restore? {
+        // A repeated restore must find the snapshot folder's files where the first one has moved them.
+        let moved = resolvedPath(folder) == resolvedPath(folders.path) ? folders.newest : nil
+        let found = try moved ?? folders.require(in: folder)
+        guard let base = try file ?? newestBackup(where: found.snapshots.continues) ?? remains(of: found) else {
+            return try compose(nil, found).map(plan)
+        }
+        let plain = try plan(base)
+        let restore = try add(found, to: base, plain, plan)
+        // It is no error if the snapshots add nothing to a backup of the same state, which may be just as new.
+        if usesSnapshots || found.snapshots.continues(plain.plan.backup) { return restore }
+        throw TextFailure(text: "no snapshot in \(folder) is usable and newer than the backup")
+    }
+
+    /// Returns true if the inputs cannot supply all that followed the backup. What `--from` skips on purpose counts
+    /// only if rfmd's own topics are lost too.
+    private func lacksInputs(_ plan: RestorePlan) -> Bool {
+        plan.mayLackInputs && (options.from == nil || !plan.unreadable.isEmpty)
+    }
+
+    /// Adds the snapshots and the copy of the topics to the base. Returns `plain`, the restore of the base alone, if
+    /// they have nothing that it lacks.
+    private func add(_ found: SnapshotFolders.Found?, to base: @escaping Opener, _ plain: Restore, _ plan: Planner)
+        throws -> Restore
+    {
+        let isOfThisGroup = plain.plan.backup.group == configuration.settings.kafka.group
+        guard isOfThisGroup, found != nil || !plain.plan.unreadable.isEmpty else { return plain }
+        return try compose(base, found).map(plan) ?? plain
+    }
+
+    /// Returns the newest backup in `backup.folder` that is intact and fits.
+    private func newestBackup(where fits: (BackupManifest) -> Bool = { _ in true }) -> Opener? {
+        for path in BackupFolder(configuration.settings).completeBackups {
+            do {
+                let open = try BackupReader.opener(path)
+                guard fits(try open().verify()) else { continue }
+                choices.append("Use the backup \(path).")
+                return open
+            } catch { choices.append("Pass over a backup: \(failureText(error)).") }
+        }
+        return nil
+    }
+
+    /// Backs up what Kafka still has of the current state, such as the intake's part, to serve as the base when there
+    /// is no backup. It reuses the file that an interrupted restore has kept.
+    private func remains(of found: SnapshotFolders.Found) throws -> Opener? {
+        choices.append("Use no backup, because backup.folder has none that fits.")
+        for folder in found.folders where access("\(folder)/\(Self.remains)", F_OK) == 0 {
+            return try BackupReader.opener("\(folder)/\(Self.remains)")
+        }
+        guard found.folders.contains(folders.path) else { return nil }
+        let path = "\(scratch.path)/\(Self.remains)"
+        do { _ = try BackupSaving.writeFromKafka(path, configuration, isLenient: true) } catch is BackupSaving.NoState {
+            return nil
+        }
+        return try BackupReader.opener(path)
+    }
+
+    /// Call this before the first change, so that a repeated restore finds what this one has deleted from Kafka.
+    package func keepRemains() throws {
+        let path = "\(scratch.path)/\(Self.remains)"
+        if access(path, F_OK) == 0 { try folders.setAside(copyOf: path, as: Self.remains, in: folders.nextFolder) }
+    }
+
+    /// Returns nil if the disk has nothing that the base lacks.
+    private func compose(_ base: Opener?, _ found: SnapshotFolders.Found?) throws -> Opener? {
+        let composed = try folders.compose(configuration, base: base, with: found)
+        choices += composed.problems.map { "Pass over a snapshot: \($0)." }
+        (hasNewerTopics, usesSnapshots) = (composed.hasNewerTopics, composed.fromSnapshots != nil)
+        if let found, let (shards, times) = composed.fromSnapshots {
+            let period = Set([times.lowerBound, times.upperBound]).sorted().map(CivilTime.text).joined(
+                separator: " to ")
+            let isWhole = options.isEmbedded && shards == 1
+            let customers = isWhole ? "customers" : "customers of \(shards.counted("partition"))"
+            choices.append(
+                "Take the \(customers) from the snapshots in \(found.folders[0]), "
+                    + "with their orders, merges and opt-outs as of \(period).")
+            if base != nil { choices += explanations }
+            if composed.mayLackMerged {
+                choices.append("  After a crash, they may lack a customer who was merged in that period.")
+            }
+        }
+        guard composed.hasNews else { return nil }
+        if hasNewerTopics { choices.append("Take the erasures, edits and fits from the copy beside the snapshots.") }
+        let path = "\(scratch.path)/composed"
+        try composed.write(toFile: path)
+        return try BackupReader.opener(path)
+    }
+
+    private var explanations: [String] {
+        let rest =
+            "  They are newer than the backup, which supplies everything else. --exact restores the backup without them."
+        if configuration.sources.isEmpty { return [rest] }
+        return [
+            rest,
+            "  They lack the owners of orders, so send the orders since the backup again before their refunds arrive.",
+            "  Orders that are read again count once, but clicks may count twice.",
+        ]
+    }
+}
+
+extension SnapshotFolders {
+    func require(in folder: String) throws(TextFailure) -> Found {
+        if let found = find(in: [folder]) { return found }
+        throw TextFailure(text: "'\(folder)' has no readable snapshot of this group: check the path and kafka.group")
+    }
+
+    /// Fails if there is neither a base nor a snapshot that can be loaded.
+    func compose(_ configuration: Configuration, base: ComposedBackup.Opener?, with found: Found?) throws
+        -> ComposedBackup
+    {
+        let copies = topicCopies(in: Set([path] + aside + (found?.folders ?? [])).sorted())
+        let composed = try ComposedBackup(
+            RestoreOptions(configuration), base: base, snapshots: found?.snapshots, copies: copies)
+        composed.marksAccounts = configuration.identity?.linksAccounts == false
+        if base != nil || composed.fromSnapshots != nil { return composed }
+        throw TextFailure(text: "no snapshot can be loaded: \(composed.problems.joined(separator: "; "))")
+    }
+}
+
+extension ComposedBackup {
+    @discardableResult func write(toFile path: String, addFiles: (BackupWriter) throws -> Void = { _ in })
+        throws(TextFailure) -> BackupManifest
+    {
+        try StreamFile.write(path) { (sink) throws(TextFailure) in
+            do {
+                let writer = try write(to: sink)
+                writer.manifest.release = programVersion
+                try addFiles(writer)
+                try writer.finish()
+                return writer.manifest
+            } catch { throw TextFailure(text: failureText(error)) }
+        }
+    }
+}

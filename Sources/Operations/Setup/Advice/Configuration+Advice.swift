@@ -1,0 +1,113 @@
+// Finds settings that are wrong for most shops but right for some. Commands print this advice, but the daemon does not
+// log it, and it changes no exit code.
+import Codec
+import Config
+import Delivery
+import Model
+import Rules
+import Settings
+import TextIO
+
+package struct Advice {
+    package let text: String
+    package let location: FileLocation
+    /// The key that the advice is about.
+    package let key: String
+    /// The keys and values that suit most shops, which `rfmd add` offers to set.
+    package var settings: [(key: String, value: String)] = []
+    /// The input to which `settings` belong. It is nil if they belong to the top level.
+    package var input: InputSettings?
+
+    package init(
+        text: String, location: FileLocation, key: String, settings: [(key: String, value: String)] = [],
+        input: InputSettings? = nil
+    ) {
+        self.text = text
+        self.location = location
+        self.key = key
+        self.settings = settings
+        self.input = input
+    }
+}
+
+extension Configuration {
+    /// This leaves out `identifierAdvice`, which a destination's test prints.
+    package var advice: [Advice] {
+        visitorAdvice + consentAdvice + severalConsentsAdvice + contactAdvice + overlapAdvice
+    }
+
+    package func printAdvice(_ advice: [Advice]) {
+        for item in advice {
+            let place = "\(settings.file):\(item.location.line):\(item.location.column)"
+            printError("\(place): warning: \(item.key): \(item.text)\n")
+        }
+    }
+
+    private var visitorAdvice: [Advice] {
+        guard settings.visitors == nil, let tracker = settings.inputs.first(where: \.isTracker) else { return [] }
+        let message =
+            "every anonymous id of this tracker becomes a customer for ever: add visitors: { keep: 30d } (docs/visitors.md)"
+        return [Advice(text: message, location: tracker.topic.location, key: "visitors")]
+    }
+
+    private var consentAdvice: [Advice] {
+        if settings.schema.fields(of: .consent).isEmpty { return [] }
+        let start = FileLocation(line: 1, column: 1)
+        let lists = settings.cockpit.lists.filter { $0.isContactable == nil }.map { list in
+            Advice(
+                text: "'\(list.name)' includes customers who have opted out: set contactable: true if the list is for "
+                    + "contacting them, or else false", location: list.condition?.location ?? start,
+                key: "cockpit.lists")
+        }
+        if settings.identity != nil { return lists }
+        let message =
+            "finding a person by address needs 'identity', so an unsubscribe that names only an address does not "
+            + "reach their account: add identity: {} (docs/identity.md)"
+        return [Advice(text: message, location: start, key: "identity")] + lists
+    }
+
+    private var severalConsentsAdvice: [Advice] {
+        guard settings.schema.fields(of: .consent).count > 1, version.contact.consent == nil else { return [] }
+        let message =
+            "refusing any one consent keeps a customer from follow-up lists and marketing systems: if only one of "
+            + "them should decide, name it here (docs/playbooks.md)"
+        return [Advice(text: message, location: FileLocation(line: 1, column: 1), key: "contact.consent")]
+    }
+
+    private var contactAdvice: [Advice] {
+        let contact = settings.contact
+        guard contact.cap == nil, let destination = settings.destinations.first(where: \.kind.isMarketing) else {
+            return []
+        }
+        // Only the intake notices that orders have stopped.
+        let shouldWait = contact.waitsForOrders == nil && settings.inputs.allSatisfy { $0.intake != nil }
+        let rules = [("at_most", "{ times: 2, in: 7d }")] + (shouldWait ? [("wait_for_orders", "true")] : [])
+        let message =
+            "no rule limits how often playbooks have '\(destination.name.value)' mail a customer: add "
+            + "\(rules.map { "\($0): \($1)" }.joined(separator: " and ")) to the section 'contact' (docs/playbooks.md)"
+        return [
+            Advice(
+                text: message, location: destination.name.location, key: "contact",
+                settings: rules.map { ("contact.\($0)", $1) })
+        ]
+    }
+
+    /// Returns advice if a marketing system would probably not recognise the customers by their ids.
+    package func identifierAdvice(_ destination: DestinationSettings) -> Advice? {
+        guard destination.contact == nil else { return nil }
+        if let identifier = destination.identifier {
+            guard ["email", "phone", "phone_number"].contains(identifier.value) else { return nil }
+            return Advice(
+                text:
+                    "the customer id itself is sent as '\(identifier.value)'. Unless every id is one, set 'contact' to the "
+                    + "attribute that holds it (docs/destinations/marketing.md)", location: identifier.location,
+                key: identifier.key)
+        }
+        guard destination.kind == .klaviyo else { return nil }
+        return Advice(
+            text:
+                "Klaviyo gets only the customer id, which can create profiles that nobody can mail: set contact: email "
+                + "with attributes: { email: contact }, or id_is: external_id if your profiles have that id",
+            location: destination.name.location, key: "\(destination.entry.key).contact")
+    }
+}

@@ -1,0 +1,147 @@
+// Chooses the built-in format and input settings that best match a sample of a topic. The intake is the stage that maps
+// source records and repartitions them by customer. A topic that does not need the intake is read directly.
+import Codec
+import Intake
+import Model
+import Offline
+import Settings
+import Worker
+
+package enum FormatDetection {
+    /// The topic has no record with a value.
+    case empty
+    /// The records were written with a schema registry, and are not JSON.
+    case needsRegistry
+    /// No built-in format can read the records.
+    case unknown
+    case found(Match)
+
+    package struct Match {
+        var input: FormatTrial.Input
+        var trial: FormatTrial
+        /// Why native events need the intake. Nil if the events can be read directly, or are in another format.
+        var intakeReason: String?
+        /// Other system-specific formats that can also read the records.
+        var alternatives: [String] = []
+        /// The well-known customer attributes, order dimensions and click actions that the format finds in the records.
+        var schema = PortraitSchema()
+
+        /// The currencies in the records, most frequent first.
+        var currencies: [String] { trial.currencies.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key) }
+    }
+
+    /// The formats for database rows. They accept many names for each field, so they also match many records that are
+    /// really in another format.
+    private static let rowFormats = ["jdbc", "debezium", "debezium-mongodb"]
+    /// The formats that win a tie. Adyen's two formats tie if there is a capture for each payment.
+    private static let preferredFormats = ["native", "cloudevents", "adyen-captures"]
+
+    /// `currency` and `zone` are the shop's defaults for amounts without a currency and times without a zone. If
+    /// `format` is given, no other format is tried.
+    package init(_ sample: TopicSample, currency: String, zone: String, format: String? = nil) throws(TextFailure) {
+        let values = sample.records.filter { $0.value?.isEmpty == false }
+        if values.isEmpty {
+            self = .empty
+            return
+        }
+        func trials(_ formats: [String]) throws(TextFailure) -> [FormatTrial] {
+            try formats.map { name throws(TextFailure) in
+                try FormatDetection.trial(of: name, sample, currency: currency, zone: zone)
+            }.filter(\.fits)
+        }
+        let listed = FormatDetection.preferredFormats + FormatDetection.rowFormats + BuiltInFormats.aliases.keys
+        let systemTrials = try trials(
+            format.map { [$0] } ?? FormatDetection.preferredFormats
+                + BuiltInFormats.names.filter { !listed.contains($0) })
+        let rowTrials = try trials(format == nil ? FormatDetection.rowFormats : [])
+        let debezium = try FormatDetection.debeziumFormat(of: sample)
+        let rows = rowTrials.first { $0.input.format == debezium } ?? FormatTrial.best(rowTrials)
+        // A system-specific format such as Shopify's skips some records on purpose. It therefore beats a database row
+        // format even if it understands only half as many records.
+        let leading = FormatTrial.best(systemTrials.filter { 2 * $0.understood >= rows?.understood ?? 0 })
+        guard let trial = leading ?? rows else {
+            self = 2 * values.count(where: FormatDetection.needsRegistry) > values.count ? .needsRegistry : .unknown
+            return
+        }
+        var match = Match(input: trial.input, trial: trial)
+        if trial.input.format == "native" {
+            match.intakeReason = try FormatDetection.intakeReason(trial, sample, currency: currency)
+            match.input.usesIntake = match.intakeReason != nil
+        } else {
+            // Every other format keeps the intake, even if it could be read directly. Without the intake, `rfmd import
+            // --send` would have no topic of native events to write to.
+            match.alternatives = systemTrials.filter { $0.events > 0 && $0.input != trial.input }.map(\.input.format)
+        }
+        match.schema = try FormatTrial.wellKnownNames(match.input, sample, currency: currency)
+        self = .found(match)
+    }
+
+    /// Tries a format, and keeps any extra setting that lets it read more records.
+    private static func trial(
+        of format: String, _ sample: TopicSample, currency: String, zone: String
+    ) throws(TextFailure) -> FormatTrial {
+        var best = try FormatTrial(.init(format: format), sample, currency: currency)
+        func attempt(_ change: (inout FormatTrial.Input) -> Void) throws(TextFailure) {
+            var input = best.input
+            change(&input)
+            let trial = try FormatTrial(input, sample, currency: currency)
+            if trial.understood > best.understood { best = trial }
+        }
+        // Keep the zone even if it does not make more records readable. With the zone set, a record may be rejected for
+        // a second reason, which the next step can fix.
+        if best.rejections.contains(where: { $0.message.contains("zone") }) {
+            var input = best.input
+            input.zone = zone
+            let trial = try FormatTrial(input, sample, currency: currency)
+            if trial.understood >= best.understood { best = trial }
+        }
+        for path in best.binaryAmountPaths where best.input.binaryAmountPath == nil {
+            try attempt { $0.binaryAmountPath = path }
+            // A rejection reports only the record's first problem, so a missing zone and a base64 amount can hide each
+            // other. Try both settings together.
+            if best.input.zone == nil { try attempt { ($0.binaryAmountPath, $0.zone) = (path, zone) } }
+        }
+        return best
+    }
+
+    /// Returns the Debezium format that the records' metadata points to, if any. The database row formats often accept
+    /// the same records, so counts alone cannot tell them apart.
+    private static func debeziumFormat(of sample: TopicSample) throws(TextFailure) -> String? {
+        let finder = PointerFinder()
+        var format: String?
+        try sample.forEachRecord { record in
+            guard format == nil, let value = record.value else { return }
+            let connector = finder.first(["/source/connector", "/payload/source/connector"], in: value)?.value
+            if connector == "mongodb" || finder.first(["/_id"], in: value) != nil {
+                format = "debezium-mongodb"
+            } else if connector != nil || finder.first(["/__op", "/__deleted", "/__source_ts_ms"], in: value) != nil {
+                format = "debezium"
+            }
+        }
+        return format
+    }
+
+    /// Returns the reason that native events need the intake, or nil if they can be read directly.
+    private static func intakeReason(
+        _ trial: FormatTrial, _ sample: TopicSample, currency: String
+    ) throws(TextFailure) -> String? {
+        if sample.isCompacted { return "the topic is compacted" }
+        if trial.input.zone != nil { return "their times have no zone" }
+        let direct = try FormatTrial.Input(usesIntake: false).configuration(currency: currency)
+        let inspector = RecordInspector(direct, OfflineInput(topic: "sample", source: nil, mappingIndex: 0))
+        var events = 0
+        try sample.forEachRecord { record throws(TextFailure) in
+            for report in try inspector.reports(of: record) { if case .event = report.outcome { events += 1 } }
+        }
+        if inspector.keyMismatches > 0 { return "their Kafka key is not the customer id" }
+        return events < trial.events ? "some of them cannot be read directly" : nil
+    }
+
+    private static func needsRegistry(_ record: CopiedRecord) -> Bool {
+        guard let value = record.value else { return false }
+        // A serializer identifies the schema either in a header or in a five-byte prefix that starts with a zero byte.
+        let hasHeader = record.headers.contains { $0.name == "__value_schema_id" }
+        guard hasHeader || (value.count > 5 && value[0] == 0) else { return false }
+        return !value.dropFirst(hasHeader ? 0 : 5).starts(with: "{\"".utf8)
+    }
+}

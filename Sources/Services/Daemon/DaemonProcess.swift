@@ -1,0 +1,365 @@
+// `rfmd run`: starts and supervises the workers, and reports to the service manager and the log.
+import Codec
+import Config
+import Disk
+import Engine
+import Folders
+import Glibc
+import HTTPServer
+import Hosting
+import LocalLog
+import Model
+import Processes
+import Reporting
+import Settings
+import SnapshotStore
+import Telemetry
+import TextIO
+import Threads
+import Topics
+import Worker
+
+package final class DaemonProcess {
+    private let configuration: Configuration
+    private let allowsRebuild: Bool
+    private let logger: Logger
+    private let notifier: ServiceNotifier
+    private let startup: StartupNotifier
+    private let host: any ServiceHost
+    private let reload: Reload
+    private let repairSearch: RepairSearch
+    private let onReady: () -> Void
+    /// Under `rfmd serve`, /readyz also reports the other services.
+    package var otherChecks: @Sendable () -> [HealthCheck] = { [] }
+    private var isSecondDaemon = false
+    private var note: RefusalNote { RefusalNote(configuration.settings) }
+
+    /// The main loop of a worker or of the intake (the mapping and repartition stage) counts as stalled if it has not
+    /// completed an iteration for this many milliseconds.
+    package static let stallLimitMilliseconds: Int64 = 20_000
+    package static let forcedStopMessage =
+        "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
+
+    package init(
+        _ configuration: Configuration, from path: String, allowsRebuild: Bool, on host: any ServiceHost,
+        findRepair: @escaping RepairSearch.Finder, onReady: @escaping () -> Void
+    ) {
+        self.configuration = configuration
+        self.allowsRebuild = allowsRebuild
+        repairSearch = RepairSearch(configuration: configuration, configPath: path, find: findRepair)
+        self.onReady = onReady
+        (self.host, logger, notifier) = (host, host.logger, host.notifier)
+        startup = StartupNotifier(notifier)
+        reload = Reload(configuration, from: path, logger, notifier, startup)
+        host.onReload = reload.request
+    }
+
+    /// Lets a reload add inputs. `restart` must stop this daemon and start another.
+    package func restartForNewInputs(with restart: @escaping () -> Void) { reload.restart = restart }
+
+    package func run() -> Int32 {
+        let settings = configuration.settings
+        var client = configuration.brokers(instance: configuration.instance, onLog: librdkafkaHandler)
+        logger.notice(
+            .starting, "rfmd is starting",
+            [
+                ("version", programVersion), ("engine", String(Engine.revision)), ("instance", client.instance),
+                ("group", client.group),
+                ("rules", configuration.version.digest.short), ("workers", String(settings.workers)),
+            ])
+        configuration.logWarnings(to: logger)
+        do throws(Stop) {
+            if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
+            let folderLock = try claimDataFolder()
+            defer { withExtendedLifetime(folderLock) {} }
+            let health = HealthEndpoints(
+                stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration, otherChecks: otherChecks)
+            let server = try listen(health)
+            defer { withExtendedLifetime(server) {} }
+            if !client.isEmbedded { ProcessSetup.keepFreedMemory() }
+            let storage = try makeSnapshotStorage(client.instance)
+            let (topics, cluster) = try prepareTopics(client, storage)
+            for warning in topics.warnings { logger.warning(warning.code, warning.message) }
+            client.expect(maxRecordBytes: topics.maxInputMessageBytes, maxBatchBytes: topics.maxBatchBytes)
+            MemoryLimit.logBudget(configuration.version, partitions: Int(topics.partitions), logger)
+            let environment = Service.Environment(
+                client, configuration.outputs, topics, cluster: cluster, allowsRebuild: allowsRebuild)
+            let service: Service
+            do throws(TransportFailure) {
+                service = try Service(configuration, environment, storage: storage, logger: logger)
+            } catch { throw .failed(error.text) }
+            service.start()
+            health.attach(service)
+            reload.attach(service, health)
+            return supervise(service)
+        } catch {
+            switch error {
+            case .requested:
+                notifier.stopping()
+                logger.notice(.stoppingBeforeStart, "stopping before the workers have started")
+                logger.notice(.stopped, "stopped")
+                return ExitCode.success
+            case .failed(let text): return fail([DaemonRefusal(text)])
+            case .refused(let refusal): return fail([refusal])
+            }
+        }
+    }
+
+    /// Why start-up was aborted before the workers started.
+    private enum Stop: Error {
+        case requested
+        case failed(String)
+        case refused(DaemonRefusal)
+    }
+
+    /// Logs each refusal, and returns the exit code. The gravest loss comes last, and only it names a command.
+    private func fail(_ refusals: [DaemonRefusal]) -> Int32 {
+        let gravest = refusals.compactMap(\.loss).max()
+        let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
+        let reasons = ordered.map(\.reason)
+        let repair = gravest.map { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
+        // `rfmd status` would show the note of a second daemon next to the status of the first.
+        if repair == nil && !isSecondDaemon { note.write(reasons, nil) }
+        for (index, refusal) in ordered.enumerated() {
+            var fields = [("reason", refusal.reason)]
+            var status = refusal.reason
+            if let repair, index == ordered.count - 1 {
+                fields += [("cost", repair.cost), ("repair", repair.command)]
+                status += RefusalNote.pointer
+            }
+            logger.log(.error, .fatalError, "rfmd cannot continue", fields, id: refusal.reason)
+            notifier.status(status)
+        }
+        if let repair, isatty(STDERR_FILENO) == 1 { printError("\n\(repair.text)") }
+        return refusals.last?.exitCode ?? ExitCode.failure
+    }
+
+    /// Waits for a moment, and returns false on a stop signal.
+    private func keepServiceManagerWaiting() -> Bool {
+        notifier.watchdog()
+        notifier.extendTimeout(microseconds: StartupNotifier.timeoutExtensionSeconds * 1_000_000)
+        return !host.wait(milliseconds: 100)
+    }
+
+    private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
+        // librdkafka's verbose output is hidden unless the operator has set its `debug` property.
+        let verboseLevel: LogLevel =
+            configuration.settings.kafka.properties.contains { $0.name == "debug" } ? .info : .debug
+        return { [logger] level, facility, text in
+            logger.log(
+                level <= 4 ? .warning : verboseLevel, .librdkafka, "librdkafka",
+                [("facility", facility), ("text", text)],
+                id: "librdkafka \(facility)")
+        }
+    }
+
+    // MARK: Start-up
+
+    private func claimDataFolder() throws(Stop) -> FileLock? {
+        guard let log = configuration.localLog() else { return nil }
+        do { return try log.claim() } catch {
+            isSecondDaemon = log.groupHasMembers()
+            throw .failed(error.text)
+        }
+    }
+
+    private func listen(_ health: HealthEndpoints) throws(Stop) -> HTTPServer? {
+        guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
+        ProcessMetrics.recordStart()
+        do throws(HTTPFailure) {
+            let server = try HTTPServer(at: address) { health.respond($0) }
+            logger.notice(
+                .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])
+            return server
+        } catch { throw .failed("http.listen: cannot listen on \(listen.value): \(error.text)") }
+    }
+
+    /// Opens the snapshot folder. This runs before anything is created in Kafka, so that an unwritable folder fails
+    /// early.
+    private func makeSnapshotStorage(_ instance: String) throws(Stop) -> FileSnapshotStorage {
+        do throws(SnapshotFailure) {
+            return try FileSnapshotStorage(folder: configuration.settings.snapshots.folder.value, instance: instance)
+        } catch { throw .failed(error.text) }
+    }
+
+    /// Creates or checks the topics, waiting indefinitely for the brokers. Before creating any topic, it checks that an
+    /// upgrade is safe. The work runs on a separate thread, so that signals are still handled.
+    private func prepareTopics(_ client: any Brokers, _ storage: FileSnapshotStorage) throws(Stop) -> (
+        TopicPreparation.Result, String
+    ) {
+        let waitReporter = BrokerWaitReporter(client.address, logger, notifier)
+        let admin: any TopicAdmin
+        do throws(TransportFailure) {
+            admin = try client.admin { waitReporter.report($0) }
+        } catch { throw .failed(error.text) }
+        var preparation = TopicPreparation(configuration, admin)
+        preparation.lostTopicCheck?.allowsRebuild = allowsRebuild
+        if !allowsRebuild {
+            preparation.checkUpgrade = { [version = configuration.version, outputs = configuration.outputs, logger] in
+                UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
+            }
+        }
+        preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
+        preparation.checkEdits = { [configuration, logger] () throws(TransportFailure) in
+            guard LoadedFile(comparedTo: configuration).mayBringBackEdits else { return nil }
+            var published = PublishedState(group: client.group)
+            try published.read(configuration.outputs.versions, client.reader("edits"))
+            let changes = OverrideChanges(published.edits, under: configuration)
+            if changes.refusal == nil { changes.logReturns(to: logger) }
+            return changes.refusal
+        }
+        let lookup = TopicLookup(preparation)
+        defer { lookup.stop() }
+        notifier.status(
+            client.isEmbedded ? "opening \(client.address)" : "waiting for the brokers at \(client.address)")
+        var nextNotifyAt: Int64 = 0
+        while true {
+            // On a stop signal, do not wait for the thread that prepares the topics. That thread and its Kafka client
+            // end with their request.
+            if host.wait(milliseconds: 100) { throw .requested }
+            reload.poll()
+            admin.poll()
+            startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: waitReporter.isWaiting)
+            if TrustedClock.monotonic() >= nextNotifyAt {
+                nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
+                notifier.watchdog()
+            }
+            switch lookup.poll() {
+            case nil: continue
+            case .noBroker(let text)?: waitReporter.reportAgain(text)
+            case .retrying(let text)?: notifier.status("retrying: \(text)")
+            case .refused(let refusal)?: throw .refused(refusal)
+            case .prepared(let result, let cluster)?:
+                admin.close()
+                waitReporter.finish()
+                return (result, cluster)
+            }
+        }
+    }
+
+    // MARK: Supervision
+
+    private func supervise(_ service: Service) -> Int32 {
+        var isReady = false
+        var hasWorked = false
+        var isStopping = false
+        var stopRequested = false
+        var nextExtensionAt: Int64 = 0
+        var nextNotifyAt: Int64 = 0
+        var loggedFits: FitStatus?
+        var loggedEdits: EditStatus?
+        var loggedSources: SourcesReport?
+        var wasPaused = false
+        while true {
+            let isResting = hasWorked && !isStopping && !reload.isUnderWay
+            if host.wait(milliseconds: isResting ? min(restMilliseconds, Int(notifyIntervalMilliseconds)) : 200) {
+                if stopRequested {
+                    logger.warning(.stopForced, DaemonProcess.forcedStopMessage)
+                    return ExitCode.failure
+                }
+                stopRequested = true
+                logger.notice(.stopping, "stopping: committing pending records and writing final snapshots")
+            }
+            if !isStopping { reload.poll() }
+            if !isStopping && (stopRequested || service.hasFailed) {
+                isStopping = true
+                notifier.stopping()
+                // The reason is logged now and again at exit, because the other workers may take a minute to stop.
+                if let reason = service.failure, service.endings == nil {
+                    logger.error(.workerFailed, "a worker failed: stopping the other workers", [("reason", reason)])
+                }
+                service.requestStop()
+            }
+            let isAlive = service.longestStallMilliseconds < DaemonProcess.stallLimitMilliseconds
+            if TrustedClock.monotonic() >= nextNotifyAt {
+                nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
+                if isAlive { notifier.watchdog() }
+                let (workers, isEmbedded) = (service.workers.map(\.status), configuration.settings.data != nil)
+                notifier.status(StatusLine.text(workers, intake: service.intake?.status, isEmbedded: isEmbedded))
+                // A new shop cannot have a fit before it has customers, and an import brings both.
+                let isNewShop = isEmbedded && workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
+                let fits = service.fitStatus.flatMap { isNewShop && $0.inForce == nil ? nil : $0 }
+                fits?.log(after: loggedFits, to: logger)
+                loggedFits = fits
+                let edits = service.editStatus
+                edits?.log(after: exchange(&loggedEdits, with: edits), to: logger)
+                // The silences within a backlog are over.
+                if let intake = service.intake?.status.intake, intake.lag == 0, let sources = SourcesReport(intake) {
+                    sources.log(after: exchange(&loggedSources, with: sources), to: logger)
+                }
+                service.updateFitWatcher()
+                let isPaused = service.areActionsPaused == true
+                if !exchange(&wasPaused, with: isPaused) && isPaused {
+                    logger.warning(
+                        .actionsPaused, "actions are paused",
+                        [("reason", ActionPause.reason), ("remedy", ActionPause.remedy)])
+                }
+            }
+            if !isReady && service.isReady {
+                isReady = true
+                startup.complete()
+                logger.notice(.ready, "ready: processing records")
+                onReady()
+            }
+            // The intake can still refuse after the workers are ready.
+            if !hasWorked && service.isReady && service.intake?.status.phase ?? .running == .running {
+                hasWorked = true
+                note.remove()
+            }
+            if !isReady && !isStopping && isAlive {
+                let brokersUnreachable = service.workers.contains { $0.status.connectionProblem != nil }
+                startup.poll(at: TrustedClock.monotonic(), brokersUnreachable: brokersUnreachable)
+            }
+            if isStopping && isAlive && TrustedClock.monotonic() >= nextExtensionAt {
+                nextExtensionAt = TrustedClock.monotonic() + 5_000
+                notifier.extendTimeout(microseconds: StartupNotifier.timeoutExtensionSeconds * 1_000_000)
+            }
+            if let endings = service.endings {
+                service.close()
+                logger.flush()
+                return reportOutcome(endings, StatusLine.totals(service.workers.map(\.status)), hasWorked: hasWorked)
+            }
+        }
+    }
+
+    /// The interval between notifications to the service manager, in milliseconds. It is well below the watchdog
+    /// timeout.
+    private var notifyIntervalMilliseconds: Int64 {
+        min(1_000, notifier.watchdogMicroseconds.map { Int64($0 / 3_000) } ?? 1_000)
+    }
+
+    private func reportOutcome(_ endings: [WorkerEnding], _ totals: [(String, String)], hasWorked: Bool) -> Int32 {
+        var refusals: [DaemonRefusal] = []
+        for ending in Set(endings.map { "\($0)" }).compactMap({ text in endings.first { "\($0)" == text } }) {
+            switch ending {
+            case .stopped: break
+            case .stoppedUncommitted(let text):
+                logger.warning(
+                    .stoppedUncommitted,
+                    "stopped without a final commit; nothing is lost, because uncommitted records will be reprocessed at the next start",
+                    [("reason", text)])
+            case .fenced(let text):
+                let reason =
+                    "fenced by another process with the instance name '\(configuration.instance)'. If such a process exists, give each process its own "
+                    + "name with the 'instance' key. Otherwise, a slow network delivered a request twice: restart rfmd. Kafka reports: \(text)"
+                refusals.append(DaemonRefusal(reason))
+            case .refused(let text, let loss): refusals.append(DaemonRefusal(text, loss: loss))
+            case .defect(let text): refusals.append(DaemonRefusal(text))
+            case .misconfigured(let text): refusals.append(DaemonRefusal(text, exitCode: ExitCode.configuration))
+            }
+        }
+        guard refusals.isEmpty else { return fail(refusals) }
+        // Another process with this configuration may have failed while this one worked.
+        if hasWorked { note.remove() }
+        logger.notice(.stopped, "stopped", totals)
+        return ExitCode.success
+    }
+}
+
+extension ActionPause {
+    /// Why actions are paused, and how to go on.
+    package static let reason =
+        "refusals and playbook entries from before the last recount, rebuild or restore may be lost"
+    package static let remedy =
+        "send or import your opt-outs again, repeat any lost erasures, and then run 'rfmd resume'"
+}

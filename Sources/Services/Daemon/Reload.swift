@@ -1,0 +1,228 @@
+// Reloads the daemon's configuration on SIGHUP, which `rfmd reload` and `systemctl reload` send. A new configuration is
+// applied either in full or not at all. Before that, the reload may have to wait for the brokers, either to create
+// topics or to read the fit that the new rules need. A fit is the churn model and population statistics that `rfmd fit`
+// publishes.
+import Codec
+import Config
+import Folders
+import Hosting
+import Model
+import Rules
+import Settings
+import Telemetry
+import Threads
+import Topics
+import Worker
+
+/// The state of configuration reloads. Only the main thread uses it.
+final class Reload {
+    private let path: String
+    private var running: Configuration
+    private let logger: Logger
+    private let notifier: ServiceNotifier
+    private let startup: StartupNotifier
+    /// The components that a new configuration is applied to. This is nil until the brokers have responded at start-up.
+    private var target: (service: Service, health: HealthEndpoints)?
+    private var isRequested = false
+    /// Those who are waiting for the result.
+    private var requesters: [ReloadRequest] = []
+    private var attempt: Attempt?
+    /// Stops the daemon and starts it again, which is how it comes to read a new input. Only `rfmd serve` can do that.
+    var restart: (() -> Void)?
+    /// Whether the running configuration's `PortraitNames` have been saved to disk. These are the names of its
+    /// attributes, tags and so on. `rfmd validate` reads them to warn when a change would delete stored values.
+    private var hasSavedNames = false
+
+    /// A new configuration that is waiting for the brokers.
+    private struct Attempt {
+        let next: Configuration
+        let step: Step
+        let deadline = TrustedClock.monotonic() + Reload.brokerTimeoutMilliseconds
+    }
+
+    private enum Step {
+        case readingFits(FitWatcher)
+        case preparingTopics(any TopicAdmin, TopicLookup)
+    }
+
+    /// How long to wait for the brokers, in milliseconds. The wait is bounded because the requester is blocked
+    /// meanwhile.
+    private static let brokerTimeoutMilliseconds: Int64 = 20_000
+
+    init(
+        _ running: Configuration, from path: String, _ logger: Logger, _ notifier: ServiceNotifier,
+        _ startup: StartupNotifier
+    ) {
+        (self.running, self.path) = (running, path)
+        (self.logger, self.notifier, self.startup) = (logger, notifier, startup)
+    }
+
+    var isUnderWay: Bool { attempt != nil }
+
+    func attach(_ service: Service, _ health: HealthEndpoints) { target = (service, health) }
+
+    func request(_ request: ReloadRequest) {
+        isRequested = true
+        requesters.append(request)
+    }
+
+    /// Advances a pending reload. Call it several times a second.
+    func poll() {
+        if isRequested {
+            isRequested = false
+            closeAttempt()
+            loadAndValidate()
+        }
+        // Save the names only once the workers have accepted the rules. If start-up is refused, no stored values are
+        // deleted, so the previous names still apply.
+        if !hasSavedNames && target?.service.isReady == true { saveNames() }
+        guard let attempt else { return }
+        let isOverdue = TrustedClock.monotonic() >= attempt.deadline
+        switch attempt.step {
+        case .readingFits(let watcher):
+            if watcher.hasCaughtUp { return checkFit(attempt.next) }
+            if isOverdue { reject(["no broker is responding: cannot read the fit that the new rules need"]) }
+        case .preparingTopics(let admin, let lookup):
+            admin.poll()
+            switch lookup.poll() {
+            case .prepared?: apply(attempt.next)
+            case .refused(let refusal)?: reject([refusal.reason])
+            case nil, .noBroker?, .retrying?:
+                if isOverdue { reject(["no broker is responding: cannot create the topics that the new rules need"]) }
+            }
+        }
+    }
+
+    // MARK: Validation
+
+    private func loadAndValidate() {
+        if startup.isComplete { notifier.reloading() }
+        let next: Configuration
+        do throws(SettingsProblems) { next = try Configuration.load(path) } catch {
+            return reject(error.problems.map(\.description))
+        }
+        guard let target else {
+            return reject(["rfmd is still starting: restart it to use the new configuration"])
+        }
+        let (service, environment) = (target.service, target.service.environment)
+        let problems = next.reloadProblems(
+            after: running, writingTo: environment.outputs, partitions: environment.partitions,
+            canAddInputs: restart != nil)
+        if !problems.isEmpty { return reject(problems) }
+        let problem = VersionCompatibility.problem(of: next.compiled, after: running.compiled)
+        if let problem {
+            return reject([problem + ". If there are no customers yet, restart rfmd to apply the change"])
+        }
+        let fit = service.fitStatus?.inForce?.fit
+        let hasFit = !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil
+        if hasFit && !next.settings.cockpit.allowsEditing { return checkFit(next) }
+        // The new rules may need a fit that `rfmd fit` has only just published. Read the topic first, so that the
+        // rules never run without their fit.
+        attempt = Attempt(
+            next: next, step: .readingFits(.started(service.fits, environment.client, environment.outputs)))
+    }
+
+    private func checkFit(_ next: Configuration) {
+        guard let service = target?.service else { preconditionFailure("a fit was checked before the service started") }
+        closeAttempt()
+        let fits = service.fits.current
+        let edited = LiveConfiguration(next).edited(by: fits).compiled
+        let problem =
+            VersionCompatibility.problem(of: edited, after: service.edited.compiled)
+            ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit)
+        if let problem { return reject([problem]) }
+        if let refusal = overrideChanges(under: next)?.refusal { return reject([refusal]) }
+        prepareTopics(next, service.environment.client)
+    }
+
+    private func overrideChanges(under next: Configuration) -> OverrideChanges? {
+        guard next.settings.cockpit.allowsEditing, let log = target?.service.fits.current?.edits else { return nil }
+        return OverrideChanges(log, under: next, after: running)
+    }
+
+    private func prepareTopics(_ next: Configuration, _ client: any Brokers) {
+        let known = running.outputs.eventTopics(of: running.version)
+        let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
+        let hasTopics = !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains)
+        if hasTopics && next.inputs(addedTo: running).isEmpty { return apply(next) }
+        do throws(TransportFailure) {
+            let admin = try client.admin()
+            attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
+        } catch { reject([error.text]) }
+    }
+
+    // MARK: Outcome
+
+    private func apply(_ next: Configuration) {
+        guard let target else { preconditionFailure("a configuration was applied before the service started") }
+        let newInputs = next.inputs(addedTo: running)
+        if let restart, !newInputs.isEmpty {
+            let changes =
+                ["rfmd now reads \(newInputs.joined(separator: ", "))"]
+                + PortraitNames(next).changes(since: PortraitNames(running)).map(\.text)
+            logger.notice(.configReloaded, "configuration reloaded", [("changes", changes.joined(separator: "; "))])
+            restart()
+            return finish(([ReloadResponse.applied] + changes).joined(separator: "\n"))
+        }
+        next.logWarnings(to: logger)
+        if next.version.limits != running.version.limits || next.version.visitors != running.version.visitors {
+            MemoryLimit.logBudget(
+                next.version, partitions: Int(target.service.environment.partitions), logger)
+        }
+        let before = PortraitNames(target.service.edited.configuration)
+        target.service.apply(next)
+        target.health.recordReload(next)
+        let overrides = overrideChanges(under: next)
+        overrides?.logReturns(to: logger)
+        let nameChanges = PortraitNames(target.service.edited.configuration).changes(since: before)
+        let changes = nameChanges.map(\.text) + (overrides?.notices ?? [])
+        running = next
+        saveNames()
+        logger.notice(
+            .configReloaded, "configuration reloaded",
+            [("rules", next.version.digest.short)]
+                + (changes.isEmpty ? [] : [("changes", changes.joined(separator: "; "))]))
+        finish(([ReloadResponse.applied] + changes).joined(separator: "\n"))
+    }
+
+    private func saveNames() {
+        hasSavedNames = true
+        do throws(TextFailure) {
+            try PortraitNames(running).save(to: running.portraitNamesPath)
+            try LoadedFile.save(running)
+        } catch {
+            logger.warning(
+                .snapshotFolderUnwritable, "'rfmd validate' will not be able to warn before values are deleted",
+                [("reason", error.text)])
+        }
+    }
+
+    private func reject(_ reasons: [String]) {
+        for reason in reasons {
+            logger.log(
+                .error, .configRejected, "new configuration rejected: the previous one stays active",
+                [("reason", reason)],
+                id: "refused \(reason)")
+        }
+        target?.health.recordFailedReload()
+        finish(reasons.joined(separator: "\n"))
+    }
+
+    private func finish(_ response: String) {
+        closeAttempt()
+        if startup.isComplete { notifier.ready() }
+        for request in requesters { request.respond(response) }
+        requesters = []
+    }
+
+    private func closeAttempt() {
+        switch attempt?.step {
+        case nil: break
+        case .readingFits(let watcher)?: watcher.requestStop()
+        case .preparingTopics(let admin, let lookup)?:
+            lookup.stop()
+            admin.close()
+        }
+        attempt = nil
+    }
+}

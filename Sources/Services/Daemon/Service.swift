@@ -1,0 +1,277 @@
+// Wires together the clients, snapshot storage and workers of a running daemon, and starts and stops them.
+import Codec
+import Config
+import Folders
+import Hosting
+import Intake
+import LocalLog
+import Model
+import Registry
+import Rules
+import Settings
+import SnapshotStore
+import Synchronization
+import Telemetry
+import Threads
+import Topics
+import Worker
+
+package final class Service: Sendable {
+    package let workers: [Worker]
+    /// The stage that maps source records and repartitions them by customer, or nil if every input is read directly.
+    let intake: IntakeStage?
+    private let intakeWatch: (any IntakeWatch)?
+    private let trimmer: JournalTrimmer
+    private let keeper: SnapshotKeeper
+    /// Nil on Kafka, whose brokers delete old records themselves.
+    let sweeper: Sweeper?
+    let environment: Environment
+    let fits = FitCatalog()
+    private let configured: Mutex<LiveConfiguration>
+    /// Polls for newly published fits and edits, and for a pause of actions. It runs only while the rules need it.
+    private let fitWatcher = Mutex<FitWatcher?>(nil)
+
+    package struct Environment: Sendable {
+        var client: any Brokers
+        var outputs: OutputTopics
+        /// The cluster id, which is part of the CloudEvents `source`.
+        var cluster: String
+        var partitions: Int32
+        /// The total partition count of the topics that the intake reads.
+        var sourcePartitions: Int
+        /// The largest expected message size, in bytes. Producers grow their buffers if a larger one arrives.
+        var messageBytes: Int
+        var allowsRebuild: Bool
+
+        package init(
+            _ client: any Brokers, _ outputs: OutputTopics, _ topics: TopicPreparation.Result, cluster: String,
+            allowsRebuild: Bool
+        ) {
+            self.client = client
+            self.outputs = outputs
+            self.cluster = cluster
+            partitions = topics.partitions
+            sourcePartitions = topics.sourcePartitions
+            messageBytes =
+                min(max(topics.maxInputMessageBytes, 1 << 20), Limits.unconfirmedKilobytes << 10)
+                + Limits.deadLetterMarginBytes
+            self.allowsRebuild = allowsRebuild
+        }
+    }
+
+    package init(
+        _ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger
+    ) throws(TransportFailure) {
+        let settings = configuration.settings
+        let clock = TrustedClock()
+        self.environment = environment
+        let live = LiveConfiguration(configuration)
+        configured = Mutex(live)
+        keeper = SnapshotKeeper(configuration, environment, logger: logger)
+        sweeper = try configuration.localLog().map { log throws(TransportFailure) in
+            try Sweeper(log, scrubInterval: configuration.erasure?.period) {
+                logger.log(.warning, .logSweepFailed, "old records cannot be deleted", [("reason", $0)], id: $0)
+            }
+        }
+        trimmer = JournalTrimmer(
+            environment.client, storage: storage,
+            isCurrent: { identity, genesis in
+                identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
+            },
+            inputOffsets: { [topicToTrim = configuration.erasure.map { _ in configuration.outputs.events }] identity in
+                guard let topicToTrim, let offset = identity.offset(in: topicToTrim) else { return [] }
+                return [(TopicPartition(topic: topicToTrim, partition: identity.shard), offset)]
+            },
+            beforePruning: { [keeper] in try keeper.setAside(shard: $0, before: $1) },
+            onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
+        let topics = configuration.version.mappings.map(\.topic)
+        let partitionsPerWorker = (Int(environment.partitions) + settings.workers - 1) / settings.workers * topics.count
+        let prefetch = PrefetchLimits(partitions: partitionsPerWorker)
+        let client = environment.client
+        let messageBytes = environment.messageBytes
+        let log = WorkerLog(logger: logger, replacedInput: ReplacedInputNote(configuration.settings))
+        intakeWatch = configuration.sources.isEmpty ? nil : client.watchIntake(environment.outputs, isDormant: false)
+        intake =
+            configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log)
+        workers = (0..<settings.workers).map { [trimmer, fits, intakeWatch] number in
+            var options = WorkerOptions(
+                number: number, group: client.group, partitions: environment.partitions,
+                topics: environment.outputs,
+                format: .init(rawValue: settings.outputs.format.rawValue) ?? .structured,
+                source: EventEncoder.source(cluster: environment.cluster, group: client.group),
+                version: configuration.version,
+                emitFrom: configuration.emitFrom, snapshotInterval: settings.snapshots.interval,
+                snapshotsKept: settings.snapshots.keep,
+                allowsRebuild: environment.allowsRebuild)
+            options.bounds.commitMilliseconds = max(
+                Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
+            options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
+            options.editing = live.editing
+            options.bootstrap = client.address
+            options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
+            return Worker(
+                options,
+                WorkerPorts(
+                    source: { () throws(TransportFailure) in
+                        try client.consumer(
+                            name: "\(client.instance)-\(number)",
+                            joining: Subscription(topics, member: (number, settings.workers)),
+                            prefetch: prefetch, intake: intakeWatch, clock: clock)
+                    },
+                    sink: { () throws(TransportFailure) in
+                        try client.transactionalProducer(
+                            name: "\(client.instance)-\(number)", messageBytes: messageBytes)
+                    },
+                    reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
+                    executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
+                    randomID: Digest.random, observer: log, fits: fits))
+        }
+    }
+
+    private static func intake(
+        _ configuration: Configuration, _ environment: Environment, _ clock: TrustedClock, _ log: WorkerLog
+    ) -> IntakeStage {
+        let client = environment.client
+        let options = intakeOptions(configuration, environment)
+        let topics = options.topics
+        var schemas: (@Sendable () -> any SchemaSource)?
+        if let registry = configuration.registry {
+            schemas = { SchemaRegistry(registry, clock: { clock.elapsed() }) }
+        }
+        return IntakeStage(
+            options,
+            IntakePorts(
+                source: { () throws(TransportFailure) in
+                    try client.ofIntake.consumer(
+                        name: "\(client.instance)-intake", joining: Subscription([topics.intake]),
+                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), intake: nil, clock: clock)
+                },
+                sink: { () throws(TransportFailure) in
+                    try client.transactionalProducer(name: "intake", messageBytes: environment.messageBytes)
+                },
+                reader: { () throws(TransportFailure) in try client.reader("intake-reader") },
+                partitionCounts: client.partitionCounter(of: configuration.sources.map(\.topic)),
+                committedWorkerOffsets: { partitions throws(TransportFailure) in
+                    try client.reader("intake-positions").committed(partitions)
+                },
+                schemas: schemas, executors: ThreadExecutorFactory(), clock: clock, observer: log))
+    }
+
+    private static func intakeOptions(_ configuration: Configuration, _ environment: Environment) -> IntakeOptions {
+        let client = environment.client
+        var options = IntakeOptions(
+            sources: configuration.sources, group: client.group, directInputs: configuration.directInputs,
+            maxFuture: configuration.version.maxFuture, topics: environment.outputs, partitions: environment.partitions,
+            allowsRebuild: environment.allowsRebuild)
+        (options.identity, options.erasure) = (configuration.identity, configuration.erasure)
+        options.rules = configuration.version
+        options.watch = configuration.watchOptions
+        options.usesWallClock = configuration.version.clockMode == .wall
+        options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
+        return options
+    }
+
+    /// Applies new rules and mappings while processing continues. The configuration must read the same topics.
+    func apply(_ configuration: Configuration) {
+        intake?.reconfigure(Service.intakeOptions(configuration, environment))
+        let live = LiveConfiguration(configuration)
+        for worker in workers { worker.reload(configuration.version, editing: live.editing) }
+        configured.withLock { $0 = live }
+        updateFitWatcher()
+    }
+
+    func updateFitWatcher() {
+        watchFits(
+            areActionsPaused == true
+                || configured.withLock { $0.editing != nil || FitWatcher.isNeeded(by: $0.file.rules) })
+    }
+
+    private func watchFits(_ isNeeded: Bool) {
+        fitWatcher.withLock { watcher in
+            if !isNeeded { watcher?.requestStop() }
+            watcher = isNeeded ? watcher ?? .started(fits, environment.client, environment.outputs) : nil
+        }
+    }
+
+    /// Nil if there are no playbooks, and no restore has paused the marketing destinations.
+    var areActionsPaused: Bool? {
+        if fits.current?.pause.holdsMarketing == true { return true }
+        return edited.compiled.rules.playbooks.isEmpty ? nil : fits.current?.pause.isPaused ?? false
+    }
+
+    var fitStatus: FitStatus? {
+        fits.current.flatMap { published in
+            FitStatus(published.fits, configured.withLock { $0 }.edited(by: published).compiled)
+        }
+    }
+
+    var edited: LiveConfiguration.Edited { configured.withLock { $0 }.edited(by: fits.current) }
+
+    var editStatus: EditStatus? {
+        guard let edits = fits.current?.edits else { return nil }
+        if configured.withLock({ $0.editing != nil }) {
+            let edited = edited
+            return EditStatus(
+                edits: edits, inForce: edited.inForce, problems: edited.problems, overridden: edited.overridden)
+        }
+        if edits.problemWithoutEditing == nil { return nil }
+        return EditStatus(edits: edits, inForce: 0, problems: ["restart this daemon with 'cockpit.editing: true'"])
+    }
+
+    package func start() {
+        intake?.start()
+        for worker in workers { worker.start() }
+        keeper.start()
+        sweeper?.start()
+        updateFitWatcher()
+    }
+
+    package func requestStop() {
+        intake?.requestStop()
+        for worker in workers { worker.requestStop() }
+    }
+
+    /// How each worker and the intake ended, or nil while any of them is still running.
+    package var endings: [WorkerEnding]? {
+        let all = allEndings
+        let endings = all.compactMap(\.self)
+        return endings.count == all.count ? endings : nil
+    }
+
+    private var allEndings: [WorkerEnding?] { workers.map(\.ending) + (intake.map { [$0.ending] } ?? []) }
+
+    /// Whether a worker or the intake has ended. If no stop was requested, the others must then be stopped.
+    package var hasFailed: Bool { allEndings.contains { $0 != nil } }
+
+    /// The longest time that a worker or the intake has gone without completing an iteration of its main loop, in
+    /// milliseconds. Those that have ended are ignored.
+    var longestStallMilliseconds: Int64 {
+        let stalls = workers.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
+        let intake = intake.map { $0.ending == nil ? $0.millisecondsSinceProgress : 0 }
+        return (stalls + [intake ?? 0]).max() ?? 0
+    }
+
+    /// The error message from the first failed worker, or else from the intake. It is nil if none has failed.
+    package var failure: String? {
+        for ending in allEndings {
+            switch ending {
+            case nil, .stopped?: continue
+            case .stoppedUncommitted(let text)?, .fenced(let text)?, .refused(let text, _)?,
+                .misconfigured(let text)?, .defect(let text)?:
+                return text
+            }
+        }
+        return nil
+    }
+
+    /// Whether every worker has recovered the state of its partitions and is consuming.
+    package var isReady: Bool { workers.allSatisfy { $0.status.phase == .running } }
+
+    package func close() {
+        watchFits(false)
+        intakeWatch?.stop()
+        trimmer.stop()
+        keeper.stop()
+        sweeper?.stop()
+    }
+}

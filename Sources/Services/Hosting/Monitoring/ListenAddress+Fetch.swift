@@ -1,0 +1,27 @@
+// Asks another of rfmd's services on this machine for its status.
+import HTTPClient
+import HTTPServer
+import Model
+import Settings
+import Threads
+
+extension ListenAddress {
+    /// Returns the body of the response to a GET request for `path`.
+    package func fetch(_ path: String, timeoutMilliseconds: Int = 2_000) throws(TextFailure) -> String {
+        var options = WebClient.Options(maxResponseBytes: 16 << 20)
+        options.timeoutMilliseconds = timeoutMilliseconds
+        let response = try WebClient.response(
+            to: "http://\(text(port: port))\(path)", options, clock: TrustedClock.monotonic)
+        return String(decoding: response.body, as: UTF8.self)
+    }
+}
+
+extension ScrapedMetrics {
+    /// Returns nil if there is no route, or if the receiver does not respond on this machine.
+    package static func ofReceiver(_ settings: Settings) -> ScrapedMetrics? {
+        guard !settings.receive.routes.isEmpty, let address = ListenAddress(settings.receive.monitor.value) else {
+            return nil
+        }
+        return (try? address.fetch("/metrics")).map(ScrapedMetrics.init)
+    }
+}

@@ -1,0 +1,108 @@
+// Runs the backup and the refit for `rfmd serve`, in place of the systemd timers that a separate daemon has. Each runs
+// the same command as its timer, in a child process, so that its memory is returned and its crash harms nothing.
+import Codec
+import Config
+import Folders
+import Glibc
+import Model
+import Processes
+import Rules
+import Settings
+import Synchronization
+import Telemetry
+import Threads
+
+final class NightlyJobs: Sendable {
+    private enum Job: String, CaseIterable {
+        case backup, fit
+
+        /// The hour of the shop's day after which the job is due. A night that skips this hour still has its jobs.
+        var hour: Int64 { self == .backup ? 1 : 4 }
+    }
+
+    private struct State {
+        /// In monotonic ms, for each job. It is empty until the start is over.
+        var notBefore: [Job: Int64] = [:]
+        /// When each job last succeeded in this process, in wall-clock ms.
+        var succeededAt: [Job: Int64] = [:]
+        var child: ChildProcess?
+    }
+
+    private let configPath: String
+    private let logger: Logger
+    private let clock = TrustedClock()
+    private let state = Mutex(State())
+
+    /// A job that is overdue at the start waits this long, in ms, while the daemon and the cockpit catch up.
+    private static let settleMilliseconds: Int64 = 30_000
+    private static let retryMilliseconds: Int64 = 3_600_000
+    /// The units of the two jobs have the same timeout.
+    private static let patienceSeconds = 6 * 3_600
+
+    init(configPath: String, _ logger: Logger) { (self.configPath, self.logger) = (configPath, logger) }
+
+    func begin() {
+        let time = TrustedClock.monotonic() + Self.settleMilliseconds
+        state.withLock { for job in Job.allCases { $0.notBefore[job] = time } }
+    }
+
+    /// Starts a job if one is due and none is running. A backup does not need the daemon, and deletes expired ones.
+    func poll(_ configuration: Configuration, isDaemonReady: Bool) {
+        let settings = configuration.settings
+        let mayNeedFit = configuration.rules.needsFit || settings.cockpit.allowsEditing
+        let jobs: [Job] = (settings.backup.folder == nil ? [] : [.backup]) + (isDaemonReady && mayNeedFit ? [.fit] : [])
+        state.withLock { state in
+            for job in jobs where state.child == nil && TrustedClock.monotonic() >= state.notBefore[job] ?? .max {
+                if job == .backup && state.succeededAt[job] == nil {
+                    state.succeededAt[job] = BackupFolder(settings).newestTime ?? .min
+                }
+                let dueAt = Self.latestTime(atHour: job.hour, notAfter: clock.now(), in: configuration.version.zone)
+                if state.succeededAt[job] ?? .min < dueAt { start(job, &state) }
+            }
+        }
+    }
+
+    static func latestTime(atHour hour: Int64, notAfter now: Int64, in zone: ZoneTable) -> Int64 {
+        let times = [0, 1].map { daysAgo in
+            zone.timestamp(ofLocal: (zone.day(of: now) - daysAgo) * CivilTime.millisecondsPerDay + hour * 3_600_000)
+        }
+        return times[0] <= now ? times[0] : times[1]
+    }
+
+    private func start(_ job: Job, _ state: inout State) {
+        state.notBefore[job] = TrustedClock.monotonic() + Self.retryMilliseconds
+        let (child, startedAt): (ChildProcess, Int64)
+        do throws(TextFailure) {
+            (child, startedAt) = (try ChildProcess([job.rawValue, "--scheduled", "--config", configPath]), clock.now())
+        } catch { return logFailure(of: job, error.text) }
+        child.lowerPriority()
+        state.child = child
+        SystemThread.detached("nightly-job") { [self] in
+            let (hasSucceeded, output) = child.waitForExit(patience: Self.patienceSeconds)
+            let isStopping = self.state.withLock { state in
+                if hasSucceeded { state.succeededAt[job] = startedAt }
+                state.child = nil
+                return state.notBefore.isEmpty
+            }
+            if hasSucceeded {
+                let result = String(output.split(separator: "\n").last ?? "")
+                logger.notice(.jobDone, "a nightly job is done", [("job", job.rawValue), ("result", result)])
+            } else if !isStopping {
+                logFailure(of: job, output)
+            }
+        }
+    }
+
+    private func logFailure(of job: Job, _ reason: String) {
+        let fields = [("job", job.rawValue), ("reason", reason)]
+        logger.log(.error, .jobFailed, "a nightly job failed: trying again in an hour", fields, id: job.rawValue)
+    }
+
+    /// Both commands may be interrupted at any point.
+    func stop() {
+        state.withLock { state in
+            state.notBefore = [:]
+            state.child?.terminate()
+        }
+    }
+}
