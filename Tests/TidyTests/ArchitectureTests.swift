@@ -1,42 +1,53 @@
-// Checks that docs/ARCHITECTURE.md matches the dependencies in Package.swift, the imports and the names in Sources.
+// Checks the layers and the imports of the targets, and that docs/ARCHITECTURE.md matches them and the names in Sources.
 import TestSupport
 import Testing
 
 @Suite struct ImportTests {
-    private struct Row {
-        var libraries: Set<String>
-        var system: Set<String>
+    private struct Library {
+        var layer: String
+        var dependencies: Set<String>
     }
 
-    /// Returns the rows of the dependency table, keyed by target.
-    private static func table() throws -> [String: Row] {
-        var rows: [String: Row] = [:]
-        let lines = try Repository.text("docs/ARCHITECTURE.md").split(separator: "\n")
-        guard let header = lines.firstIndex(where: { $0.hasPrefix("| target |") }) else { return [:] }
-        for line in lines[(header + 2)...].prefix(while: { $0.hasPrefix("|") }) {
-            let cells = line.split(separator: "|", omittingEmptySubsequences: false).map(names)
-            guard let target = cells[1].first else { continue }
-            rows[target] = Row(libraries: Set(cells[2]), system: Set(cells[3]))
+    private let libraries: [String: Library]
+
+    /// These reach the system only through their callers, their ports or a C library of their own.
+    private static let withoutSystem: Set = [
+        "Model", "Rules", "Engine", "Codec", "Intake", "Registry", "Backup", "Assets",
+    ]
+    /// A target may import from its own layer and from those before it.
+    private static let layers = [
+        "Core", "Support", "Ingest", "Runtime", "Deliver", "Config", "Operations", "Services", "Tools", "CLI",
+    ]
+
+    init() throws {
+        let matches = try Repository.text("Package.swift").matches(of: /library\(\s*"(\w+)\/(\w+)",\s*\[([^\]]*)\]/)
+        libraries = matches.reduce(into: [:]) { result, match in
+            let names = match.3.matches(of: /\w+/).map { String($0.0) }
+            result[String(match.2)] = Library(layer: String(match.1), dependencies: Set(names))
         }
-        return rows
+        try #require(libraries.count > 10)
     }
 
-    private static func names(_ cell: Substring) -> [String] { cell.matches(of: /\w+/).map { String($0.0) } }
+    @Test func theArchitecturePageNamesEveryTargetInItsLayer() throws {
+        let rows = try Repository.text("docs/ARCHITECTURE.md").matches(of: /(?m)^\| (\w+\/\w+) \|/)
+        #expect(Set(rows.map { String($0.1) }) == Set(libraries.map { "\($1.layer)/\($0)" }))
+    }
 
-    @Test func packageDependenciesMatchTheTable() throws {
-        let table = try ImportTests.table()
-        let package = try Repository.text("Package.swift")
-        let libraries = package.matches(of: /library\(\s*"\w+\/(\w+)",\s*\[([^\]]*)\]/)
-        #expect(libraries.count > 10)
-        #expect(Set(libraries.map { String($0.1) }) == Set(table.keys), "the table must have one row per library")
-        for library in libraries {
-            let allowed = Set(ImportTests.names(library.2))
-            #expect(table[String(library.1)]?.libraries == allowed, "\(library.1): Package.swift and the table differ")
+    @Test func noTargetDependsOnAHigherLayer() throws {
+        // Insight and Deliver are peers: the cockpit has feeds, and the sender shares its way of erasing rows.
+        func rank(_ library: Library) throws -> Int {
+            try #require(Self.layers.firstIndex(of: library.layer == "Insight" ? "Deliver" : library.layer))
+        }
+        for (target, library) in libraries {
+            for (name, other) in libraries where library.dependencies.contains(name) {
+                #expect(try rank(other) <= rank(library), "\(target) must not depend on \(name)")
+            }
         }
     }
 
-    @Test func fileImportsMatchTheTable() throws {
-        for (target, row) in try ImportTests.table() {
+    @Test func fileImportsMatchThePackage() throws {
+        for (target, library) in libraries {
+            let system = Self.withoutSystem.contains(target) ? [] : ["Glibc", "Synchronization"]
             var used: Set<String> = []
             for path in try Repository.sources(of: target) {
                 for match in try Repository.text(path).matches(
@@ -45,10 +56,18 @@ import Testing
                     let name = String(match.1)
                     used.insert(name)
                     #expect(
-                        row.libraries.contains(name) || row.system.contains(name), "\(path) must not import \(name)")
+                        library.dependencies.contains(name) || system.contains(name), "\(path) must not import \(name)")
                 }
             }
-            #expect(row.libraries.union(row.system).subtracting(used) == [], "\(target) has unused dependencies")
+            #expect(library.dependencies.subtracting(used) == [], "\(target) has unused dependencies")
+        }
+    }
+
+    /// Each target compiles in one process, so the largest ones decide how long a build takes.
+    @Test func noTargetIsTooLarge() throws {
+        for target in libraries.keys {
+            let lines = try Repository.sources(of: target).map { try Repository.text($0).utf8.count { $0 == 0x0A } }
+            #expect(lines.reduce(0, +) <= 15_000, "split \(target)")
         }
     }
 }
