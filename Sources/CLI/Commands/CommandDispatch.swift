@@ -104,7 +104,8 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "deliver": return try DeliverCommand.run(invocation)
     case "receive":
         try invocation.requireConfigurationFile()
-        return try ReceiverProcess(configPath: invocation.configPath, on: ProcessHost()).run()
+        let host = ProcessHost()
+        return try ReceiverProcess(Configuration.load(invocation.configPath, secrets: .kafka), on: host).run()
     case "query": return try QueryCommand.run(invocation)
     case "explain": return try QueryCommand.explain(invocation)
     case "whatif": return try QueryCommand.whatIf(invocation)

@@ -17,13 +17,12 @@ import Webhooks
 import Worker
 
 package final class ReceiverProcess {
-    private let configPath: String
+    private let startedWith: Configuration
     private let host: any ServiceHost
     private var logger: Logger { host.logger }
     private var notifier: ServiceNotifier { host.notifier }
     private let status = ReceiverStatus()
     private var routes: [ReceiveRoute] = [] { didSet { status.use(routes) } }
-    private var startupKeys: [String: [String]] = [:]
     private var producer: (any ConfirmingSink)?
     /// If there is a spool, the producer writes to it, and `SpoolForwarder` writes to Kafka.
     private var spool: Spool?
@@ -33,20 +32,22 @@ package final class ReceiverProcess {
     private let keyPrefix = "webhook-\(UInt64.random(in: 0...UInt64.max))-"
     private var recordCount = 0
 
-    package init(configPath: String, on host: any ServiceHost) { (self.configPath, self.host) = (configPath, host) }
+    package init(_ configuration: Configuration, on host: any ServiceHost) {
+        (startedWith, self.host) = (configuration, host)
+    }
 
     package func run() throws(SettingsProblems) -> Int32 {
         host.onReload = { [unowned self] request in
             request.carryOut(logger) {
-                _ = try load()
+                try apply(Configuration.load(startedWith.settings.file, secrets: .kafka))
                 return []
             }
         }
         var code = ExitCode.configuration
         do {
-            let configuration = try load()
+            try apply(startedWith)
             code = ExitCode.failure
-            try serve(configuration)
+            try serve(startedWith)
         } catch let problems as SettingsProblems { throw problems } catch {
             logger.error(.fatalError, "rfmd cannot continue", [("reason", failureText(error))])
             notifier.status(failureText(error))
@@ -57,22 +58,13 @@ package final class ReceiverProcess {
         return ExitCode.success
     }
 
-    /// Reads the configuration and applies its routes. If it throws, nothing has changed.
-    private func load() throws -> Configuration {
-        let configuration = try Configuration.load(configPath, secrets: .kafka)
-        let (kafka, receive) = (configuration.settings.kafka, configuration.settings.receive)
-        let keys = [
-            "kafka": [kafka.bootstrap] + kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
-            "data": [configuration.settings.data?.value ?? ""], "receive.listen": [receive.listen.value],
-            "receive.monitor": [receive.monitor.value],
-            "receive.spool": receive.spool.map { [$0.folder, "\($0.bytes)"] } ?? [],
-        ]
-        if let key = startupKeys.filter({ keys[$0.key] != $0.value }).keys.min() {
-            throw TextFailure(text: "changing \(key) requires restarting the receiver")
+    /// Applies the configuration's routes. If it throws, nothing has changed.
+    private func apply(_ configuration: Configuration) throws {
+        try configuration.requireNoRestart(of: .receiver, after: startedWith)
+        if configuration.settings.receive.routes.isEmpty {
+            throw TextFailure(text: "\(configuration.settings.file) needs receive.routes: see docs/receive.md")
         }
-        if receive.routes.isEmpty { throw TextFailure(text: "\(configPath) needs receive.routes: see docs/receive.md") }
-        (routes, startupKeys) = (try configuration.receiveRoutes(), keys)
-        return configuration
+        routes = try configuration.receiveRoutes()
     }
 
     private func serve(_ configuration: Configuration) throws {

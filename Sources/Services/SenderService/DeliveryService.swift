@@ -43,7 +43,7 @@ package final class DeliveryService: Sendable {
     private let logger: Logger
     private let lock: SenderLock
     /// The values of the keys that are read only at start-up.
-    private let startupKeys: [String: [String]]
+    private let startedWith: Configuration
     /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
     private let versions: VersionsWatch
@@ -76,7 +76,7 @@ package final class DeliveryService: Sendable {
         let client = configuration.brokers(
             instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler)
         (self.client, self.logger) = (client, logger)
-        startupKeys = DeliveryService.startupKeys(configuration)
+        startedWith = configuration
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
         hasBackups = configuration.settings.backup.folder != nil
         versions = VersionsWatch(configuration, client, logger)
@@ -99,25 +99,9 @@ package final class DeliveryService: Sendable {
         } catch { logger.warning(.senderSocketFailed, "the cockpit cannot reach the sender", [("reason", error.text)]) }
     }
 
-    private static func startupKeys(_ configuration: Configuration) -> [String: [String]] {
-        let (kafka, deliver) = (configuration.settings.kafka, configuration.settings.deliver)
-        return [
-            "data": [configuration.settings.data?.value ?? ""], "kafka.bootstrap": [kafka.bootstrap],
-            "kafka.group": [kafka.group],
-            "kafka.properties": kafka.properties.map { "\($0.name)=\($0.value.value)" }.sorted(),
-            "deliver.folder": [deliver.folder.value], "deliver.listen": [deliver.listen.value],
-            "cockpit.editing": configuration.settings.cockpit.allowsEditing ? [configuration.outputs.versions] : [],
-            "erasure": configuration.erasure.map { [String($0.within), configuration.outputs.erased] } ?? [],
-        ]
-    }
-
     /// Applies the configuration's destinations. If it throws, nothing has changed.
     func reload(_ configuration: Configuration) throws(TextFailure) {
-        let changed = DeliveryService.startupKeys(configuration).filter { startupKeys[$0.key] != $0.value }.keys
-        guard changed.isEmpty else {
-            throw TextFailure(
-                text: "changing \(changed.sorted().joined(separator: ", ")) requires restarting the sender")
-        }
+        try configuration.requireNoRestart(of: .sender, after: startedWith)
         do throws(SettingsProblems) {
             let destinations = try configuration.destinations()
             versions.reload(configuration)

@@ -94,8 +94,8 @@ package final class ServeProcess {
         if configuration.settings.receive.routes.isEmpty {
             receiver.requestStop()
         } else {
-            startIfDue(receiver) { [path] _, host throws(SettingsProblems) in
-                let process = ReceiverProcess(configPath: path, on: host)
+            startIfDue(receiver) { configuration, host throws(SettingsProblems) in
+                let process = ReceiverProcess(configuration, on: host)
                 // Here, running out of memory would end the other services too.
                 process.maxBufferedBytes = 32 << 20
                 return try process.run()
