@@ -98,7 +98,7 @@ let package = Package(
         library("Support/HTTPClient", ["CCurl", "Model", "Threads"]),
 
         // Ingest: turns webhooks, records and files of any shape into native events.
-        library("Ingest/Intake", ["CSimdJSON", "Model", "Codec"], optimised),
+        library("Ingest/Intake", ["CSimdJSON", "CSodium", "Model", "Codec"], optimised),
         library("Ingest/Webhooks", ["CCrypto", "CSodium", "CZlib", "Codec", "Intake"]),
         library(
             "Ingest/Tables", ["CExpat", "CFreeXL", "CUchardet", "CZip", "CZlib", "Model", "Codec", "Intake"], optimised),
@@ -107,7 +107,7 @@ let package = Package(
 
         // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
         library("Runtime/Worker", ["CMemory", "Model", "Rules", "Engine", "Codec", "Threads", "Intake"], optimised),
-        library("Runtime/KafkaTransport", ["CRDKafka", "CThread", "Model", "Threads", "Worker"]),
+        library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "CThread", "Model", "Threads", "Worker"]),
         library("Runtime/LocalLog", ["Model", "Disk", "SQLite", "Threads", "Worker"], optimised),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Disk", "Threads", "Worker"]),
 

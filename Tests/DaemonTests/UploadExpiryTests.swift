@@ -17,7 +17,7 @@ import Worker
         let folder = try TemporaryFolder()
         var settings = Configuration.adaptive.settings
         settings.cockpit.folder.value = folder.url.path
-        let uploads = UploadCoordinator(settings, configPath: "", Logger())
+        let uploads = UploadCoordinator(settings, Logger())
         let (before, hour) = (TrustedClock.monotonic(), Int64(3_600_000))
         _ = try uploads.create([Upload.File(name: "week.csv", size: 10)], author: "mei")
         func isStored() -> Bool { FileManager.default.fileExists(atPath: folder.url("uploads/week.csv").path) }

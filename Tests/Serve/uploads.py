@@ -81,6 +81,7 @@ def test_nothing_is_written_until_a_manager_confirms_and_nothing_twice(shop: Sho
     newer = li.read(upload)
     expect(mei.confirm(upload, status=409)["code"], "stale")
     shop.configure(time={"zone": "Europe/Berlin"})
+    shop.rfmd("reload")
     expect_words(li.confirm(newer, status=409)["detail"], "the configuration has changed")
     newer = li.wait(newer)
     li.confirm(newer)

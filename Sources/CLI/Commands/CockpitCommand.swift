@@ -32,7 +32,7 @@ enum CockpitCommand {
         switch invocation.operands.first {
         case nil:
             invocation.warnOfLostFiles(of: .cockpit, configuration)
-            return CockpitProcess(configuration, on: ProcessHost()).run(configPath: invocation.configPath) { link in
+            return CockpitProcess(configuration, on: ProcessHost()).run { link in
                 NextStep.print("open this link in a browser to sign in:\n  \(link)")
             }
         case "link": return link(invocation, configuration, role)

@@ -16,6 +16,8 @@ public func rfmdMain() -> Never {
     ProcessSetup.installCrashHandler()
     ZoneLoader.prepareEnvironment()
     ProcessSetup.applyParentsLimits()
+    // This fails only if the parent has gone, so nobody would read a message.
+    do { try ChildProcess.readInputFromParent().map(ConfigurationFiles.inherit) } catch { exit(ExitCode.failure) }
     signal(SIGPIPE, SIG_IGN)
     let code = runCommand(Array(CommandLine.arguments.dropFirst()))
     #if COUNTED

@@ -101,20 +101,20 @@ enum ReloadCommand {
         }
         let until = TrustedClock.monotonic() + timeoutMilliseconds
         while TrustedClock.monotonic() < until {
-            switch mailbox.next(milliseconds: 200) {
-            case ReloadResponse.applied?: return
-            case let response? where response.hasPrefix(ReloadResponse.applied + "\n"):
-                for line in response.split(separator: "\n").dropFirst() {
-                    printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
-                }
-                return
-            case let reason?:
+            guard let response = mailbox.next(milliseconds: 200) else {
+                if kill(process, 0) != 0 { throw TextFailure(text: "process \(process) has exited") }
+                continue
+            }
+            guard let notes = ReloadResponse.notes(ofApplied: response) else {
                 throw TextFailure(
                     text:
-                        "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the \(role(of: process))"), and the previous one stays active:\n\(reason)"
+                        "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the \(role(of: process))"), and the previous one stays active:\n\(response)"
                 )
-            case nil: if kill(process, 0) != 0 { throw TextFailure(text: "process \(process) has exited") }
             }
+            for line in notes {
+                printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
+            }
+            return
         }
         throw TextFailure(
             text: "no response within \(timeoutMilliseconds / 1_000) s: see the \(role(of: process))'s log")

@@ -10,7 +10,7 @@ enum RunCommand {
         let step = NextStep("start the cockpit in another terminal", invocation.suggestedCommand(["cockpit"]))
         let allowsRebuild = invocation.flags.contains("rebuild")
         return DaemonProcess(
-            configuration, from: invocation.configPath, allowsRebuild: allowsRebuild, on: ProcessHost(),
+            configuration, allowsRebuild: allowsRebuild, on: ProcessHost(),
             findRepair: RepairChoice.finder(configuration, invocation), onReady: { step.show(afterMachineOutput: true) }
         ).run()
     }

@@ -73,6 +73,7 @@ struct ReloadRule: Sendable {
         restart("snapshots.keep", [.daemon]) { $0.settings.snapshots.keep },
         restart("workers", [.daemon]) { $0.settings.workers },
 
+        restart("snapshots.folder", [.cockpit]) { $0.settings.snapshots.folder.value },
         restart("cockpit.listen", [.cockpit]) { $0.settings.cockpit.listen.value },
         restart("cockpit.names", [.cockpit]) { Set($0.settings.cockpit.hostNames.map(\.value)) },
         restart("cockpit.socket", [.cockpit]) { $0.settings.cockpit.socket.value },

@@ -8,6 +8,7 @@ import Model
 package struct Settings: Sendable {
     /// The name of the configuration file, for problems that are found after loading.
     package var file = ""
+    package var files = ConfigurationFiles()
     package var instance: Located<String>?
     package var kafka = KafkaSettings()
     /// The absolute path of the folder with the embedded log, which takes the place of Kafka.

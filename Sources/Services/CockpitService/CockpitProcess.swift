@@ -13,7 +13,7 @@ import Threads
 package struct CockpitProcess {
     private let configuration: Configuration
     private let host: any ServiceHost
-    /// The cockpit watches the file. Under `rfmd serve`, a reload makes it look at once.
+    /// Under `rfmd serve`, a reload brings the accepted configuration. A cockpit on its own watches the file instead.
     private let answersReloads: Bool
     private var logger: Logger { host.logger }
     private var notifier: ServiceNotifier { host.notifier }
@@ -32,7 +32,7 @@ package struct CockpitProcess {
         return ExitCode.failure
     }
 
-    package func run(configPath: String, commands: ServerCommands? = nil, printLink: ((String) -> Void)?) -> Int32 {
+    package func run(commands: ServerCommands? = nil, printLink: ((String) -> Void)?) -> Int32 {
         logger.notice(
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
@@ -41,12 +41,12 @@ package struct CockpitProcess {
         let monitor = DaemonMonitor(configuration.settings)
         let pathAdvice =
             ProcessSetup.isSystemdService || configuration.settings.data != nil
-            ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configPath)
+            ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configuration.settings.file)
         let sender = SenderMonitor(configuration)
         let service: CockpitService
         do throws(TextFailure) {
             service = try CockpitService(
-                configuration, monitor, logger, configPath: configPath, commands: commands,
+                configuration, monitor, logger, commands: commands,
                 senderStatus: { sender.fetch() })
         } catch {
             defer { pathAdvice.map(printError) }
@@ -58,16 +58,15 @@ package struct CockpitProcess {
         // Print the link after the start-up log lines, which would otherwise bury it.
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
-        var watcher = ConfigurationWatcher(configPath)
-        let applyChange = {
-            guard let changed = watcher.change() else { return }
+        var watcher = answersReloads ? nil : ConfigurationWatcher(configuration)
+        let apply = { (changed: Configuration) in
             service.apply(changed)
             sender.apply(changed)
             monitor.apply(changed.settings)
         }
         if answersReloads {
             host.onReload = { request in
-                applyChange()
+                if case .success(let accepted)? = request.offer?.file { apply(accepted) }
                 request.respond(ReloadResponse.applied)
             }
         }
@@ -80,7 +79,7 @@ package struct CockpitProcess {
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000
-            applyChange()
+            if let changed = watcher?.change() { apply(changed) }
             notifier.watchdog()
             notifier.status(service.statusLine)
         }

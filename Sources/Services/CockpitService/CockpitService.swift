@@ -48,10 +48,10 @@ package final class CockpitService {
     private static var reportFolder: String { getenv("STATE_DIRECTORY").map { String(cString: $0) } ?? "/tmp" }
 
     /// Starts serving requests immediately, before the followers have started. If `page` is given, requests are served
-    /// through it instead of on the configured address and socket. Uploads need `configPath`, which their import reads.
+    /// through it instead of on the configured address and socket.
     package init(
         _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
-        configPath: String? = nil, commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil,
+        commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil,
         senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
@@ -72,9 +72,7 @@ package final class CockpitService {
         let sender = SenderSocket(in: configuration.settings.deliver.folder.value)
         options.sendSample = sender.send
         options.cappedInboxes = sender.cappedInboxes
-        let acceptsUploads = settings.uploads && stores.isWritable
-        uploads =
-            acceptsUploads ? configPath.map { UploadCoordinator(configuration.settings, configPath: $0, logger) } : nil
+        uploads = settings.uploads && stores.isWritable ? UploadCoordinator(configuration.settings, logger) : nil
         options.uploads = uploads
         options.guestSales = { [store = UploadStore(in: settings.folder.value)] in (try? store.guestSales()) ?? [:] }
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil
@@ -151,6 +149,7 @@ package final class CockpitService {
     func apply(_ configuration: Configuration) {
         startAlerts(configuration)
         sources.apply(configuration)
+        uploads?.accepted.withLock { $0 = configuration.settings.files }
         if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
         let live = LiveConfiguration(configuration)
         if live.editing != nil { editor?.loaded.withLock { $0 = live } }

@@ -41,16 +41,16 @@ package final class DaemonProcess {
         "second stop signal: exiting immediately; uncommitted records will be reprocessed at the next start"
 
     package init(
-        _ configuration: Configuration, from path: String, allowsRebuild: Bool, on host: any ServiceHost,
+        _ configuration: Configuration, allowsRebuild: Bool, on host: any ServiceHost,
         findRepair: @escaping RepairSearch.Finder, onReady: @escaping () -> Void
     ) {
         self.configuration = configuration
         self.allowsRebuild = allowsRebuild
-        repairSearch = RepairSearch(configuration: configuration, configPath: path, find: findRepair)
+        repairSearch = RepairSearch(configuration: configuration, find: findRepair)
         self.onReady = onReady
         (self.host, logger, notifier) = (host, host.logger, host.notifier)
         startup = StartupNotifier(notifier)
-        reload = Reload(configuration, from: path, logger, notifier, startup)
+        reload = Reload(configuration, logger, notifier, startup)
         host.onReload = reload.request
     }
 

@@ -16,7 +16,6 @@ import Worker
 
 /// The state of configuration reloads. Only the main thread uses it.
 final class Reload {
-    private let path: String
     private var running: Configuration
     private let logger: Logger
     private let notifier: ServiceNotifier
@@ -50,10 +49,10 @@ final class Reload {
     private static let brokerTimeoutMilliseconds: Int64 = 20_000
 
     init(
-        _ running: Configuration, from path: String, _ logger: Logger, _ notifier: ServiceNotifier,
+        _ running: Configuration, _ logger: Logger, _ notifier: ServiceNotifier,
         _ startup: StartupNotifier
     ) {
-        (self.running, self.path) = (running, path)
+        self.running = running
         (self.logger, self.notifier, self.startup) = (logger, notifier, startup)
     }
 
@@ -68,10 +67,10 @@ final class Reload {
 
     /// Advances a pending reload. Call it several times a second.
     func poll() {
-        if isRequested {
+        if isRequested, let request = requesters.last {
             isRequested = false
             closeAttempt()
-            loadAndValidate()
+            loadAndValidate(for: request)
         }
         // Save the names only once the workers have accepted the rules. If start-up is refused, no stored values are
         // deleted, so the previous names still apply.
@@ -95,10 +94,10 @@ final class Reload {
 
     // MARK: Validation
 
-    private func loadAndValidate() {
+    private func loadAndValidate(for request: ReloadRequest) {
         if startup.isComplete { notifier.reloading() }
         let next: Configuration
-        do throws(SettingsProblems) { next = try Configuration.load(path) } catch {
+        do throws(SettingsProblems) { next = try request.configuration(after: running) } catch {
             return reject(error.problems.map(\.description))
         }
         guard let target else {
@@ -113,6 +112,8 @@ final class Reload {
         if let problem {
             return reject([problem + ". If there are no customers yet, restart rfmd to apply the change"])
         }
+        // These come after the daemon's own reasons, because they may advise a restart that would not find the state.
+        if let objections = request.offer?.objections, !objections.isEmpty { return reject(objections) }
         let fit = service.fitStatus?.inForce?.fit
         let hasFit = !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil
         if hasFit && !next.settings.cockpit.allowsEditing { return checkFit(next) }

@@ -12,7 +12,6 @@ package struct RepairSearch: Sendable {
     package typealias Finder = @Sendable (Loss, _ rehearses: Bool) -> Repair
 
     let configuration: Configuration
-    let configPath: String
     let find: Finder
 
     /// Searches on another thread. `wait` is called meanwhile, and returns false to give up.
@@ -41,7 +40,7 @@ package struct RepairSearch: Sendable {
         let hasSnapshots = SnapshotFolders(settings).current != nil
         let facts =
             ["\(loss)", "\(hasSnapshots)", "\(configuration.emitFrom == nil)"]
-            + [configPath, settings.address, configuration.outputs.journal, configuration.version.digest.short]
+            + [settings.file, settings.address, configuration.outputs.journal, configuration.version.digest.short]
             + BackupFolder(settings).completeBackups
         return Digest(of: Array(facts.joined(separator: "\n").utf8)).short
     }

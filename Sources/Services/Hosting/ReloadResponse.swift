@@ -1,4 +1,5 @@
-// Carries the result of a reload from a service to `rfmd reload`.
+// Carries a request to reload to a service, and the result back to `rfmd reload`.
+import Config
 import Glibc
 import Model
 import Settings
@@ -10,16 +11,40 @@ package enum ReloadResponse {
     package static let applied = "taken"
     package static let warningPrefix = "warning: "
 
+    /// Returns the lines that follow the first, or nil if the response is a rejection.
+    package static func notes(ofApplied response: String) -> [String]? {
+        let lines = response.split(separator: "\n").map(String.init)
+        return lines.first == applied ? Array(lines.dropFirst()) : nil
+    }
+
     package static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
 }
 
 /// Somebody who waits for the result of a reload.
 package struct ReloadRequest: Sendable {
+    /// Under `rfmd serve`, the supervisor reads the file once for all services.
+    package struct Offer: Sendable {
+        package let file: Result<Configuration, SettingsProblems>
+        /// Why another service could not apply the file.
+        package var objections: [String] = []
+
+        package init(_ file: Result<Configuration, SettingsProblems>) { self.file = file }
+    }
+
     package let respond: @Sendable (String) -> Void
+    package var offer: Offer?
 
     package init(respond: @escaping @Sendable (String) -> Void) { self.respond = respond }
 
     private static let maxBytes = 32_000
+
+    /// Returns the configuration that is to replace `running`. Without an offer, that is what its file says now.
+    package func configuration(after running: Configuration, secrets: SecretReading = .all) throws(SettingsProblems)
+        -> Configuration
+    {
+        if let offer { return try offer.file.get() }
+        return try Configuration.load(running.settings.file, secrets: secrets)
+    }
 
     /// Runs a reload that needs no broker, and logs and sends its result. `reload` returns its warnings.
     package func carryOut(_ logger: Logger, _ reload: () throws -> [String]) {

@@ -39,7 +39,7 @@ package final class ReceiverProcess {
     package func run() throws(SettingsProblems) -> Int32 {
         host.onReload = { [unowned self] request in
             request.carryOut(logger) {
-                try apply(Configuration.load(startedWith.settings.file, secrets: .kafka))
+                try apply(request.configuration(after: startedWith, secrets: .kafka))
                 return []
             }
         }

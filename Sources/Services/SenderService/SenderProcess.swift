@@ -11,16 +11,15 @@ import Telemetry
 import Threads
 
 package final class SenderProcess {
-    private let configPath: String
     private let host: any ServiceHost
     private var logger: Logger { host.logger }
     private var notifier: ServiceNotifier { host.notifier }
     private var service: DeliveryService?
 
-    package init(configPath: String, on host: any ServiceHost) { (self.configPath, self.host) = (configPath, host) }
+    package init(on host: any ServiceHost) { self.host = host }
 
     package func run(_ configuration: Configuration) -> Int32 {
-        host.onReload = { [unowned self] in reload(for: $0) }
+        host.onReload = { [unowned self] in reload(for: $0, after: configuration) }
         let destinations: [ConfiguredDestination]
         do throws(SettingsProblems) { destinations = try configuration.destinations() } catch {
             printProblems(error)
@@ -85,9 +84,9 @@ package final class SenderProcess {
         return "\(statuses.count.counted("destination")), \(waiting.counted("message")) waiting" + problems.joined()
     }
 
-    private func reload(for request: ReloadRequest) {
+    private func reload(for request: ReloadRequest, after running: Configuration) {
         request.carryOut(logger) {
-            try service?.reload(Configuration.load(configPath))
+            try service?.reload(request.configuration(after: running))
             return service?.orphans.map(\.text) ?? []
         }
     }

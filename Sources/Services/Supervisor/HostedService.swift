@@ -1,11 +1,22 @@
 // One of the four services on a thread of `rfmd serve`. It plays the part that systemd plays for a separate process: it
 // passes on stops and reloads, receives the notifications, and decides when a service that has failed starts again.
+import Config
 import Daemon
 import Hosting
 import Processes
 import Synchronization
 import Telemetry
 import Threads
+
+struct HostedServices: Sendable {
+    let daemon, cockpit, sender, receiver: HostedService
+
+    var all: [HostedService] { [daemon, cockpit, sender, receiver] }
+
+    var failures: [String] {
+        all.compactMap { service in service.problem.map { "the \(service.name) is not running: \($0)" } }
+    }
+}
 
 final class HostedService: Sendable {
     enum Phase: Equatable {
@@ -32,7 +43,7 @@ final class HostedService: Sendable {
         var isRunning: Bool { phase == .starting || phase == .ready }
     }
 
-    let name: String
+    let name: ServiceName
     private let logger: Logger
     fileprivate let state = Mutex(State())
     fileprivate let wakeup = Wakeup()
@@ -40,7 +51,7 @@ final class HostedService: Sendable {
     /// The wait before a restart doubles with each failure, in ms.
     private static let retryDelays: ClosedRange<Int64> = 5_000...300_000
 
-    init(_ name: String, _ logger: Logger) { (self.name, self.logger) = (name, logger) }
+    init(_ name: ServiceName, _ logger: Logger) { (self.name, self.logger) = (name, logger) }
 
     var phase: Phase { state.withLock(\.phase) }
     var isRunning: Bool { state.withLock(\.isRunning) }
@@ -59,12 +70,12 @@ final class HostedService: Sendable {
     /// Runs `body` on a new thread. It returns the exit code that the service would have as a process.
     func start(_ body: @escaping @Sendable (any ServiceHost) -> Int32) {
         state.withLock { $0 = State(phase: .starting, aliveAt: TrustedClock.monotonic(), retryDelay: $0.retryDelay) }
-        SystemThread.detached(name) { [self] in end(with: body(ThreadHost(self, logger))) }
+        SystemThread.detached(name.rawValue) { [self] in end(with: body(ThreadHost(self, logger))) }
     }
 
     private func end(with code: Int32) {
         logger.flush()
-        let (unanswered, status) = state.withLock { state in
+        state.withLock { state in
             state.phase = code == ExitCode.success ? .off : .failed(reason: state.status)
             if code != ExitCode.success {
                 state.isRestarting = false
@@ -72,9 +83,7 @@ final class HostedService: Sendable {
                 state.retryAt = code == ExitCode.configuration ? .max : TrustedClock.monotonic() + state.retryDelay
                 state.retryDelay = min(2 * state.retryDelay, Self.retryDelays.upperBound)
             }
-            return (exchange(&state.reloads, with: []), state.status)
         }
-        for request in unanswered { request.respond("the \(name) has stopped: \(status)") }
     }
 
     /// Also forgets a failure, because the service is no longer wanted.
@@ -92,14 +101,15 @@ final class HostedService: Sendable {
         requestStop()
     }
 
-    /// Passes the request on. A service that is not running reads the configuration when it starts, which is now due.
+    /// Passes the request on. A service that is not running gets the configuration when it starts, which is now due.
     func reload(_ request: ReloadRequest) {
         let isRunning = state.withLock { state in
             if state.isRunning { state.reloads.append(request) }
             state.retryAt = 0
             return state.isRunning
         }
-        if isRunning { wakeup.signal() } else { request.respond(ReloadResponse.applied) }
+        if isRunning { return wakeup.signal() }
+        request.respond(request.offer?.objections.first ?? ReloadResponse.applied)
     }
 
     fileprivate func receive(_ name: String, _ value: String) {

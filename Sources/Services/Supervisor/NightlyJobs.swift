@@ -28,7 +28,6 @@ final class NightlyJobs: Sendable {
         var child: ChildProcess?
     }
 
-    private let configPath: String
     private let logger: Logger
     private let clock = TrustedClock()
     private let state = Mutex(State())
@@ -39,7 +38,7 @@ final class NightlyJobs: Sendable {
     /// The units of the two jobs have the same timeout.
     private static let patienceSeconds = 6 * 3_600
 
-    init(configPath: String, _ logger: Logger) { (self.configPath, self.logger) = (configPath, logger) }
+    init(_ logger: Logger) { self.logger = logger }
 
     func begin() {
         let time = TrustedClock.monotonic() + Self.settleMilliseconds
@@ -57,7 +56,7 @@ final class NightlyJobs: Sendable {
                     state.succeededAt[job] = BackupFolder(settings).newestTime ?? .min
                 }
                 let dueAt = Self.latestTime(atHour: job.hour, notAfter: clock.now(), in: configuration.version.zone)
-                if state.succeededAt[job] ?? .min < dueAt { start(job, &state) }
+                if state.succeededAt[job] ?? .min < dueAt { start(job, settings, &state) }
             }
         }
     }
@@ -69,11 +68,13 @@ final class NightlyJobs: Sendable {
         return times[0] <= now ? times[0] : times[1]
     }
 
-    private func start(_ job: Job, _ state: inout State) {
+    private func start(_ job: Job, _ settings: Settings, _ state: inout State) {
         state.notBefore[job] = TrustedClock.monotonic() + Self.retryMilliseconds
-        let (child, startedAt): (ChildProcess, Int64)
+        let startedAt = clock.now()
+        let child: ChildProcess
         do throws(TextFailure) {
-            (child, startedAt) = (try ChildProcess([job.rawValue, "--scheduled", "--config", configPath]), clock.now())
+            child = try ChildProcess(
+                [job.rawValue, "--scheduled", "--config", settings.file], input: settings.files.encoded)
         } catch { return logFailure(of: job, error.text) }
         child.lowerPriority()
         state.child = child

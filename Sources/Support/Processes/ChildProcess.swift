@@ -48,9 +48,21 @@ package final class ChildProcess: Sendable {
     private let output: Int32
 
     private static let maxOutputBytes = 4_096
+    private static let inputVariable = "RFMD_CHILD_INPUT"
+
+    /// Reads the `input` with which a service has started this process. Returns nil if there is none.
+    package static func readInputFromParent() -> [UInt8]? {
+        guard getenv(inputVariable) != nil else { return nil }
+        var input: [UInt8] = []
+        while case let byte = getchar(), byte != EOF { input.append(UInt8(byte)) }
+        return input
+    }
 
     /// The default `program` is the running executable, even if an upgrade has since replaced its file.
-    package init(program: String = "/proc/self/exe", _ arguments: [String], limits: Limits? = nil) throws(TextFailure) {
+    /// `input` may hold secrets, so it goes through a socket, and neither into a file nor into the arguments.
+    package init(program: String = "/proc/self/exe", _ arguments: [String], input: [UInt8] = [], limits: Limits? = nil)
+        throws(TextFailure)
+    {
         var ends: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw TextFailure(text: String(cString: strerror(errno)))
@@ -59,15 +71,15 @@ package final class ChildProcess: Sendable {
         var (actions, attributes, noSignals) = (posix_spawn_file_actions_t(), posix_spawnattr_t(), sigset_t())
         posix_spawn_file_actions_init(&actions)
         defer { posix_spawn_file_actions_destroy(&actions) }
-        posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0)
-        for stream in [STDOUT_FILENO, STDERR_FILENO] { posix_spawn_file_actions_adddup2(&actions, ends[1], stream) }
+        for stream in STDIN_FILENO...STDERR_FILENO { posix_spawn_file_actions_adddup2(&actions, ends[1], stream) }
         posix_spawnattr_init(&attributes)
         defer { posix_spawnattr_destroy(&attributes) }
         // The child would inherit that this process blocks its stop signals.
         posix_spawnattr_setsigmask(&attributes, &noSignals)
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
         var pointers = (["rfmd"] + arguments).map { strdup($0) } + [nil]
-        let added = (limits?.environment ?? []).map { strdup($0) }
+        let variables = (limits?.environment ?? []) + (input.isEmpty ? [] : ["\(Self.inputVariable)=1"])
+        let added = variables.map { strdup($0) }
         defer { for pointer in pointers + added { free(pointer) } }
         // Of two variables with the same name, the first counts.
         var environment = added + sequence(first: environ) { $0.pointee == nil ? nil : $0 + 1 }.map(\.pointee)
@@ -82,6 +94,18 @@ package final class ChildProcess: Sendable {
         let score = open("/proc/\(process)/oom_score_adj", O_WRONLY | O_CLOEXEC)
         _ = write(score, "1000", 4)
         close(score)
+        SystemThread.detached("child-input") { [self] in pass(input) }
+    }
+
+    /// This blocks if the input exceeds the socket's buffer, until the child reads it or ends.
+    private func pass(_ input: [UInt8]) {
+        var rest = input[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { send(output, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
+            if count < 0 && errno != EINTR { break }
+            rest = rest.dropFirst(max(count, 0))
+        }
+        shutdown(output, Int32(SHUT_WR))
     }
 
     deinit { close(output) }

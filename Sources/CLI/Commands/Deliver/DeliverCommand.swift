@@ -30,7 +30,7 @@ struct DeliverCommand {
     static func run(_ invocation: Invocation) throws -> Int32 {
         try checkUsage(invocation)
         guard let subcommand = invocation.operands.first else {
-            let sender = SenderProcess(configPath: invocation.configPath, on: ProcessHost())
+            let sender = SenderProcess(on: ProcessHost())
             let configuration = try invocation.configuration()
             invocation.warnOfLostFiles(of: .sender, configuration)
             return sender.run(configuration)

@@ -75,7 +75,7 @@ enum ServeCommand {
                 welcome(invocation, configuration, failures)
             })
         let allowsRebuild = invocation.flags.contains("rebuild")
-        let code = ServeProcess(configuration, from: invocation.configPath, allowsRebuild: allowsRebuild, hooks).run()
+        let code = ServeProcess(configuration, allowsRebuild: allowsRebuild, hooks).run()
         if let problem = unfinished.take() { throw invocation.failure(problem) }
         return code
     }

@@ -166,7 +166,9 @@ extension SettingsLoader {
         let name = String(format.value.hasPrefix("./") ? format.value.dropFirst(2) : format.value[...])
         let path = name.hasPrefix("/") ? name : folder + name
         do throws(TextFailure) {
-            return read(try contents(of: path, for: section.origin), path, problems, schema, isBuiltIn: false)
+            let text = try contents(of: path, for: section.origin)
+            problems.formatFiles.texts[path] = text
+            return read(text, path, problems, schema, isBuiltIn: false)
         } catch {
             problems.add(at: format, error.text)
             return nil

@@ -1,6 +1,7 @@
 // Reads the configuration file and reports all of its problems at once.
 import Glibc
 import Model
+import Synchronization
 
 package enum SettingsLoader {
     package static func contents(of path: String) throws(SettingsProblems) -> [UInt8] {
@@ -17,6 +18,7 @@ package enum SettingsLoader {
     }
 
     private static func readFile(_ path: String) -> [UInt8]? {
+        if let text = ConfigurationFiles.inherited.withLock({ $0.texts[path] }) { return text }
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
         var bytes: [UInt8] = []
@@ -39,7 +41,9 @@ package enum SettingsLoader {
         check: (Settings, Problems) -> Void
     ) throws(SettingsProblems) -> Settings {
         try loadMapping(text: file, file: name, origin: origin) { root in
-            let settings = read(&root, secrets, origin: origin, needsKafka: needsKafka)
+            var settings = read(&root, secrets, origin: origin, needsKafka: needsKafka)
+            settings.files = root.problems.formatFiles
+            settings.files.texts[name] = file
             check(settings, root.problems)
             return settings
         }

@@ -21,8 +21,8 @@ final class UploadCoordinator: UploadService {
         /// The first reading's digest of the headers. Next week's first reading has no answers either, whereas an answer
         /// such as a sheet's name can change the digest.
         var layout: String?
-        /// The revision of the configuration file when the latest reading began.
-        var configuration: [Int]?
+        /// The configuration with which the latest reading began.
+        var configuration = ConfigurationFiles()
         /// It exists once the upload is confirmed.
         var record: UploadRecord?
     }
@@ -31,6 +31,8 @@ final class UploadCoordinator: UploadService {
     private let folder: UploadFolder
     private let store: UploadStore
     private let configPath: String
+    /// The configuration that the cockpit has accepted last.
+    let accepted: Mutex<ConfigurationFiles>
     /// The folder of the embedded log, or nil on Kafka.
     private let dataPath: String?
     private let logger: Logger
@@ -40,9 +42,10 @@ final class UploadCoordinator: UploadService {
     private static let stoppedAdvice = "the import was ended, perhaps for its memory or time: rfmd's log has the reason"
     private static let repeatAdvice = "the sending broke off. Upload the same files again: no order is counted twice"
 
-    init(_ settings: Settings, configPath: String, _ logger: Logger) {
+    init(_ settings: Settings, _ logger: Logger) {
         (folder, store) = (UploadFolder(settings.cockpit), UploadStore(in: settings.cockpit.folder.value))
-        (self.configPath, dataPath, self.logger) = (configPath, settings.data?.value, logger)
+        (configPath, dataPath, self.logger) = (settings.file, settings.data?.value, logger)
+        accepted = Mutex(settings.files)
     }
 
     // MARK: Requests
@@ -100,7 +103,7 @@ final class UploadCoordinator: UploadService {
                 throw UploadFailure(.stale, "the files have been read again: check the new reading")
             }
             if job.upload.state != .ready { return }
-            guard job.configuration == ConfigurationWatcher.revision(of: configPath) else {
+            guard job.configuration == accepted.withLock({ $0 }) else {
                 startReading(&job)
                 throw UploadFailure(.stale, "the configuration has changed: check the new reading")
             }
@@ -143,13 +146,13 @@ final class UploadCoordinator: UploadService {
         // The failure of a refused sending stays, because some of its orders may have been saved.
         (job.upload.state, job.upload.result, job.result) = (.reading, nil, nil)
         job.upload.reading += 1
-        job.configuration = ConfigurationWatcher.revision(of: configPath)
+        job.configuration = accepted.withLock { $0 }
         startImport(&job)
     }
 
     private func startImport(_ job: inout Job) {
         let running: UploadImport
-        do { running = try UploadImport(job.upload, in: folder, configPath: configPath) } catch {
+        do { running = try UploadImport(job.upload, in: folder, configPath: configPath, job.configuration) } catch {
             return endWithoutResult(&job, reason: error.text)
         }
         job.running = running

@@ -5,6 +5,7 @@ import Hosting
 import Intake
 import Model
 import Processes
+import Settings
 
 final class UploadImport: Sendable {
     /// The import's last line, and what the server needs of it.
@@ -42,14 +43,16 @@ final class UploadImport: Sendable {
     private static let maxLineBytes = 8 << 20
 
     /// In the state `sending`, this sends the orders. Otherwise it only compares them with the shop's.
-    init(_ upload: Upload, in folder: UploadFolder, configPath: String) throws(TextFailure) {
+    init(_ upload: Upload, in folder: UploadFolder, configPath: String, _ files: ConfigurationFiles) throws(TextFailure)
+    {
         let options =
             ["--config=\(configPath)", "--json", "--compare", "--announce", "--max-unpacked=\(folder.unpackLimit)"]
             + (upload.state == .sending ? ["--send", "--fit"] : [])
             + upload.answers.map { "--answer=\($0)" }
         let limits = ChildProcess.Limits(memoryBytes: MemoryLimit.bytes() / 2, seconds: Limits.uploadImportSeconds)
         child = try ChildProcess(
-            ["import"] + options + ["--"] + upload.files.map { "\(folder.path)/\($0.name)" }, limits: limits)
+            ["import"] + options + ["--"] + upload.files.map { "\(folder.path)/\($0.name)" }, input: files.encoded,
+            limits: limits)
         let quoted = ByteBuffer(capacity: 256)
         quoted.appendJSON("\(folder.path)/")
         pathPrefix = Array(quoted.array.dropFirst().dropLast())

@@ -1,0 +1,79 @@
+"""Everything under `rfmd serve` runs with the configuration that it has accepted, whatever the file says meanwhile."""
+
+import json
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
+from inboxes import ask
+from processes import request
+from served_shop import Shop, expect, expect_words
+from supervision import await_retry, start_without
+from uploader import Uploader, start_with_uploads
+from uploads import TOTALS, WEEK, await_totals
+
+BUYER = {"name": "buyer", "when": "orders_total >= 1"}
+
+
+def start_with_editing(shop: Shop) -> None:
+    shop.start(cockpit=shop.settings["cockpit"] | {"editing": True})
+    shop.check()
+
+
+def rule_names(shop: Shop) -> list[str]:
+    """Returns what the cockpit offers for editing."""
+    return [each["name"] for each in json.loads(ask(shop, "/v1/edits"))["objects"]]
+
+
+def is_tag_live(shop: Shop) -> bool:
+    shop.check_totals()
+    return '"buyer"' in ask(shop, f"/v1/customers/{shop.ledger.orders[-1].customer}")
+
+
+def test_a_file_that_any_service_rejects_changes_nothing(shop: Shop) -> None:
+    start_with_editing(shop)
+    good = shop.settings | {"tags": [BUYER]}
+    lost_secret = {"secrets": [{"file": str(shop.folder / "lost-secret")}]}
+    slips = [(f"{name}.listen", {name: good[name] | {"listen": "127.0.0.1:1"}})
+             for name in ("receive", "deliver", "cockpit")]
+    slips += [("lost-secret", {"destinations": [good["destinations"][0] | lost_secret]}),
+              ("lost-secret", {"receive": good["receive"] | {"routes": [shop.route | lost_secret]}}),
+              ("currency", {"money": {"currency": "USD"}})]
+    for reason, slip in slips:
+        shop.write(good | slip)
+        expect_words(shop.rfmd("reload", status=1), "the previous one stays active", reason)
+        assert not is_tag_live(shop), f"the daemon has applied a file that was rejected for {reason}"
+        assert "buyer" not in rule_names(shop), f"the cockpit has applied a file that was rejected for {reason}"
+        expect_words(request(shop.ports["daemon"], "/metrics")[1], "rfmd_config_last_reload_successful 0")
+    shop.write(good)
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(shop.rfmd, ["reload"] * 3))
+    assert is_tag_live(shop) and "buyer" in rule_names(shop)
+
+
+def test_a_half_finished_edit_stops_neither_a_backup_nor_an_upload(shop: Shop) -> None:
+    own_format = shop.folder / "till.yaml"
+    own_format.write_text(shop.shell("rfmd formats woocommerce"))
+    shop.use_clock()
+    start_with_uploads(shop, inputs=shop.settings["inputs"] + [{"topic": "till", "format": "./till.yaml"}])
+    mei = Uploader(shop)
+    # The backup's folder comes with a reload, in a file that is larger than a socket's buffer.
+    shop.configure(backup={"folder": "backups"})
+    shop.config.write_text(shop.config.read_text() + f"\n#{' long' * 20}" * 4_000)
+    shop.rfmd("reload")
+    shop.configure(workrs=2)
+    own_format.write_text("fields: [")
+    expect_words(shop.rfmd("reload", status=1), "workrs")
+    shop.fast_forward("the backup", lambda: "job=backup" in shop.log)
+    expect_words(shop.log, "code=job_done job=backup")
+    expect(len(list(shop.folder.glob("backups/*.rfmbackup"))), 1)
+    mei.upload({"week.csv": WEEK})
+    await_totals(shop, TOTALS)
+
+
+def test_a_service_starts_again_with_the_accepted_configuration(shop: Shop) -> None:
+    shop.use_clock()
+    with socket.create_server(("127.0.0.1", shop.ports["webhooks"])):
+        start_without(shop, "receiver", "Address already in use")
+        shop.configure(receive=shop.settings["receive"] | {"routes": [shop.route | {"path": "/draft"}]})
+    await_retry(shop)
+    expect((shop.post({}, "/draft"), shop.send()), (404, 200))
