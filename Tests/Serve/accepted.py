@@ -8,6 +8,7 @@ from inboxes import ask
 from processes import request
 from served_shop import Shop, expect, expect_words
 from supervision import await_retry, start_without
+from undo import await_rules, publish
 from uploader import Uploader, start_with_uploads
 from uploads import TOTALS, WEEK, await_totals
 
@@ -77,3 +78,24 @@ def test_a_service_starts_again_with_the_accepted_configuration(shop: Shop) -> N
         shop.configure(receive=shop.settings["receive"] | {"routes": [shop.route | {"path": "/draft"}]})
     await_retry(shop)
     expect((shop.post({}, "/draft"), shop.send()), (404, 200))
+
+
+def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
+    def send_campaign_to(destination: str) -> None:
+        definition = {"trigger": {"ladder": "tier", "to": "first"}, "wait": "2d", "to": destination}
+        publish(shop, changes=[{"kind": "playbook", "name": "welcome", "definition": definition}])
+        await_rules(shop)
+
+    start_with_editing(shop)
+    send_campaign_to("crm")
+    old, new = (shop.destination(name, shop.crm) for name in ("crm", "sales"))
+    shop.configure(destinations=[new])
+    expect_words(shop.rfmd("reload", status=1), "would end the playbook 'welcome'", "'crm'")
+    assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")
+    # These are the steps of the manual.
+    shop.configure(destinations=[old, new])
+    shop.rfmd("reload")
+    send_campaign_to("sales")
+    shop.configure(destinations=[new])
+    shop.rfmd("reload")
+    assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")

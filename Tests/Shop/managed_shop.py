@@ -67,11 +67,14 @@ class ManagedShop(KafkaInstallation):
             "deliver": {"listen": self.address("sender"), "folder": "queues"}}
         self.write(settings, f"{daemon}.yaml")
 
-    def change_file(self, old: str, new: str) -> None:
+    def change_file(self, old: str, new: str, needs_restart: bool = False) -> None:
         for name in DAEMONS:
             file = self.folder / f"{name}.yaml"
             file.write_text(file.read_text().replace(old, new))
-            self.run(f"rfmd reload --config {file.name}")
+            status, output = self.execute(f"rfmd reload --config {file.name}")
+            assert bool(status) == needs_restart, output
+            if needs_restart:
+                self.restart(name)
 
     def order(self, amounts: dict[str, int], days_ago: int) -> None:
         time = datetime.datetime.now(datetime.UTC) - datetime.timedelta(days=days_ago)

@@ -110,8 +110,8 @@ def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
 
 
 def discard_left_out(shop: ManagedShop, users: list[Manager]) -> None:
-    """The win-back loses its destination."""
-    shop.change_file('"name": "erp"', '"name": "crm"')
+    """The win-back loses its destination. A reload refuses that, but a start does not."""
+    shop.change_file('"name": "erp"', '"name": "crm"', needs_restart=True)
     shop.wait_for("an edit that is left out", lambda: "unusable" in shop.cockpit("/v1/edits"))
     for user, view in zip(users, ["rules", "campaigns"], strict=True):
         user.go(view)

@@ -83,6 +83,20 @@ extension Configuration {
         applying(editableRules?.inForce(published).edits ?? [])
     }
 
+    /// Returns a reason for each of the cockpit's campaigns that runs under `running`, and that this file would leave out.
+    /// That would withdraw its waiting actions, which no later correction brings back.
+    package func droppedCampaigns(after running: Configuration, _ published: PublishedState) -> [String] {
+        let before = running.edited(by: published).states
+        return edited(by: published).states.compactMap { object, state in
+            guard object.kind == .playbook, before[object] == .inForce, case .unusable(let problem) = state else {
+                return nil
+            }
+            return
+                "this file would end \(object.title), which was made in the cockpit (\(problem)). Keep what it needs in "
+                + "the file until a manager has changed or removed that campaign"
+        }.sorted()
+    }
+
     /// Applies each object's latest edit, and leaves out those that are overridden or unusable.
     package func applying(_ edits: [Edit]) -> EditedConfiguration {
         var result = EditedConfiguration(configuration: self)

@@ -133,6 +133,8 @@ final class Reload {
             ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit)
         if let problem { return reject([problem]) }
         if let refusal = overrideChanges(under: next)?.refusal { return reject([refusal]) }
+        let dropped = fits.map { next.droppedCampaigns(after: running, $0) } ?? []
+        if !dropped.isEmpty { return reject(dropped) }
         prepareTopics(next, service.environment.client)
     }
 
