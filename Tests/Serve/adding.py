@@ -61,6 +61,15 @@ def test_sources_are_added_under_traffic(shop: Shop) -> None:
     shop.check()
 
 
+def test_a_source_is_added_although_the_file_is_in_the_data_folder(shop: Shop) -> None:
+    shop.data = shop.folder
+    shop.start(data=".")
+    shop.check()
+    with unrepeated_traffic(shop):
+        expect_words(shop.rfmd("add source segment"), "has applied")
+    shop.check()
+
+
 def test_a_rejected_input_leaves_the_daemon_running(shop: Shop) -> None:
     shop.start()
     shop.check()

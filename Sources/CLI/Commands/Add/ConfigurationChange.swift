@@ -54,8 +54,7 @@ final class ConfigurationChange {
     init(_ invocation: Invocation) throws {
         try invocation.requireConfigurationFile()
         (self.invocation, path) = (invocation, resolvedPath(invocation.configPath) ?? invocation.configPath)
-        // Two commands must not start from the same text. The lock ends with the process.
-        flock(open(NewConfigurationFile.split(path).folder, O_RDONLY | O_CLOEXEC), LOCK_EX)
+        Self.lock(path)
         original = try SettingsLoader.contents(of: invocation.configPath)
         before = try Configuration.load(
             text: original, file: invocation.configPath, origin: .operatorFile, usesTopics: false)
@@ -253,6 +252,16 @@ final class ConfigurationChange {
             } else {
                 for owned in [path, settings.data?.value].compactMap(\.self) { FileOwner.handOver(file, in: owned) }
             }
+        }
+    }
+
+    /// Keeps two commands from starting with the same text. The lock ends with the process. It is not on the file's folder,
+    /// because that may be the data folder, whose lock every writer of the log needs.
+    private static func lock(_ path: String) {
+        while case let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), file >= 0 {
+            // The command that held the lock may have replaced the file.
+            if flock(file, LOCK_EX) != 0 || isSameFile(path, "/proc/self/fd/\(file)") { return }
+            close(file)
         }
     }
 
