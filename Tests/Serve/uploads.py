@@ -229,6 +229,19 @@ def test_the_overview_counts_the_guests_of_overlapping_files_once(shop: Shop) ->
     shop.wait_for("the guests' revenue", lambda: guests() == ("compared", 24, 94, round(94 / 74 - 1, 3)))
 
 
+def guests_in_an_import_by_root(shop: Shop) -> None:
+    """Only root can run this. The cockpit's folder belongs to another user, as it does under systemd."""
+    shop.start()
+    os.chown(shop.data / "cockpit", 65_534, 65_534)
+    (shop.folder / "week.csv").write_text(WEEK + "4,,2026-03-04,7.25\n")
+    shop.rfmd(f"import --send {shop.folder}/week.csv")
+    store = shop.data / "cockpit/uploads.db"
+    assert store.exists(), "the revenue of the guests is lost"
+    expect({path.stat().st_uid for path in store.parent.glob("uploads.db*")}, {65_534})
+    with closing(sqlite3.connect(store)) as database:
+        expect(database.execute("SELECT sum(count), sum(amount) FROM guests").fetchone(), (1, 725))
+
+
 def test_a_damaged_record_of_uploads_stops_no_upload(shop: Shop) -> None:
     start_with_uploads(shop)
     (shop.data / "cockpit/uploads.db").write_text("no database")

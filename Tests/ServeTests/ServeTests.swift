@@ -28,6 +28,10 @@ import Testing
     @Test func undoRestoresDespiteKillsAndAPauseFreesTheCap() throws { try run("undo") }
     @Test func undoOfRandomRulesAgreesWithTheOracle() throws { try run("random_undo") }
 
+    @Test(.enabled(if: geteuid() == 0)) func anImportByRootKeepsTheRevenueOfGuests() throws {
+        try run("uploads.guests_in_an_import_by_root")
+    }
+
     @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {
         try withKnownIssue("a recount forgets all waits") {
             try run("silence.recount_during_a_hold")

@@ -5,6 +5,7 @@
 import Codec
 import Config
 import DeadLetters
+import Disk
 import Glibc
 import History
 import Import
@@ -166,17 +167,24 @@ package struct ImportSender {
         }
     }
 
-    /// Leaves the sales without a customer for the cockpit, and returns a warning if that fails. The cockpit's folder
-    /// must belong to this user, because the cockpit could not write to a file that another user has created.
+    /// Leaves the sales without a customer for the cockpit, if it has a folder on this machine. Returns a warning if that
+    /// fails.
     private func saveGuestSales(of importer: Importer) -> String {
         let (cockpit, sales) = (configuration.settings.cockpit, importer.guestSales(in: configuration.version.money))
+        let hasSales = sales.values.contains { $0.count > 0 }
+        guard cockpit.uploads || hasSales else { return "" }
+        let warning = "Warning: the cockpit will not show the revenue of orders without a customer"
         var folder = stat()
-        guard cockpit.uploads || sales.values.contains(where: { $0.count > 0 }),
-            stat(cockpit.folder.value, &folder) == 0, folder.st_uid == geteuid()
-        else { return "" }
-        do { try UploadStore(in: cockpit.folder.value).save(sales) } catch {
-            return "Warning: the cockpit will not show the revenue of orders without a customer: \(error.text)\n"
+        let isVisible = stat(cockpit.folder.value, &folder) == 0
+        if !isVisible && errno == ENOENT { return "" }
+        // The cockpit could not write to a file of another user, and only root can give one away.
+        guard isVisible, [0, folder.st_uid].contains(geteuid()) else {
+            return hasSales
+                ? "\(warning): send the files again as root, or as the owner of \(cockpit.folder.value)\n" : ""
         }
+        let store = UploadStore(in: cockpit.folder.value)
+        defer { FileOwner.handOver(store.path, in: cockpit.folder.value) }
+        do { try store.save(sales) } catch { return "\(warning): \(error.text)\n" }
         return ""
     }
 
