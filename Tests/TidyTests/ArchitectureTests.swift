@@ -16,7 +16,8 @@ import Testing
     ]
     /// A target may import from its own layer and from those before it.
     private static let layers = [
-        "Core", "Support", "Ingest", "Runtime", "Deliver", "Config", "Operations", "Services", "Tools", "CLI",
+        "Core", "Support", "Ingest", "Runtime", "Deliver", "Insight", "Config", "Operations", "Services", "Tools",
+        "CLI",
     ]
 
     init() throws {
@@ -34,9 +35,8 @@ import Testing
     }
 
     @Test func noTargetDependsOnAHigherLayer() throws {
-        // Insight and Deliver are peers: the cockpit has feeds, and the sender shares its way of erasing rows.
         func rank(_ library: Library) throws -> Int {
-            try #require(Self.layers.firstIndex(of: library.layer == "Insight" ? "Deliver" : library.layer))
+            try #require(Self.layers.firstIndex(of: library.layer))
         }
         for (target, library) in libraries {
             for (name, other) in libraries where library.dependencies.contains(name) {
