@@ -131,7 +131,7 @@ import Testing
         let keys = Set(
             reader.matches(
                 of:
-                    /(?:section|kind|inner)\.(?:node|text|nonEmpty|checked|integer|choice|section|items|required)\("(\w+)"/
+                    /(?:section|kind|inner)\.(?:node|text|nonEmpty|checked|integer|flag|choice|section|items|required)\("(\w+)"/
             ).map {
                 String($0.1)
             })

@@ -157,11 +157,11 @@ import Testing
         #expect(paths.count > 50)
         var documents = try paths.map { path -> Any in
             let document = try value(yaml: Repository.text(path))
-            // A format file holds the keys of one input.
+            // A format file holds the keys of one input, and `source`, which no configuration may contain.
             guard let input = document as? Object,
                 ["format", "intake", "fields", "events"].contains(where: { input[$0] != nil })
             else { return document }
-            return ["inputs": [input.merging(["topic": "t"]) { $1 }]]
+            return ["inputs": [input.filter { $0.key != "source" }.merging(["topic": "t"]) { $1 }]]
         }
         let draft = ConfigurationDraft(
             brokers: "b", topic: "t", zone: "UTC", chosenCurrency: "EUR", state: StatePaths(folder: "/srv", name: "a"))
@@ -181,7 +181,8 @@ import Testing
             "limits: { bytes_per_shard: 1GB }", "warnings: [{ name: quiet }]", "cockpit: { ticks: never }",
             "attributes: { born: datum }", "attributes: { Region: text }", "attributes: [region]",
             "actions: [cart, cart]",
-            "dimensions: [Category]", "tags: [{ name: big }]", "tags: [big]", "playbooks: [{ name: p }]",
+            "dimensions: [Category]", "tags: [{ name: big }]", "tags: [big]",
+            "inputs: [{ topic: t, format: stripe, source: { role: shop } }]", "playbooks: [{ name: p }]",
             "playbooks: [{ name: p, trigger: overdue }]", "contact: { at_most: { times: 2 } }",
             "playbooks: [{ name: p, trigger: { warning: overdue }, holdout: 20 }]", "contact: { quiet: night }",
         ]

@@ -5,31 +5,38 @@ import Settings
 extension InputSettings {
     package var formatName: String { intake?.formatName ?? format.rawValue }
 
+    /// The format's `source.role`. A direct input loads no format file, so its decoder determines the role.
+    package var formatRole: SourceTraits.Role? {
+        if let intake { return intake.format?.traits?.role }
+        switch format {
+        case .native, .cloudevents: return .events
+        case .segment, .rudderstack: return .tracker
+        case .debezium: return .database
+        case .mapped: return nil
+        }
+    }
+
     /// The input's `overlap`, or nil if it is not set.
     package var overlap: MappingSettings.Overlap? { intake?.inlineMapping.overlap ?? intake?.format?.overlap }
 
     /// Whether the input has a tracker's format, or the user's own mapping marks anonymous ids.
     package var isTracker: Bool {
-        let ownMappings = [intake?.inlineMapping, BuiltInFormats.names.contains(formatName) ? nil : intake?.format]
-        return BuiltInFormats.trackers.contains(formatName) || fields["anonymous"] != nil
+        let ownMappings = [intake?.inlineMapping, formatRole == nil ? intake?.format : nil]
+        return formatRole == .tracker || fields["anonymous"] != nil
             || ownMappings.contains { $0?.fields[MappingSettings.identityPrefix + "anonymous"] != nil }
     }
 
     /// Whether the format is one for any kind of event, and nothing marks the input as a shop's.
-    package var isGeneral: Bool {
-        ["native", "cloudevents"].contains(formatName) && intake?.inlineMapping.shop == nil
-    }
+    package var isGeneral: Bool { formatRole == .events && (intake?.inlineMapping.shop ?? intake?.format?.shop) == nil }
 
     /// Any other input that sets `overlap` says that it repeats a shop's orders, as a payment provider does.
     package var saleRole: SaleRole {
         if isTracker { return .tracker }
-        let isProvider = BuiltInFormats.paymentProviders.contains(formatName)
-        return isProvider || overlap != nil && overlap != .separate ? .payments : .shop
+        return formatRole == .payments || overlap != nil && overlap != .separate ? .payments : .shop
     }
 
-    /// Adyen is not listed, because the shop chooses the ids that Adyen reports.
     var hasPayerIDs: Bool {
-        ["stripe", "square"].contains(formatName)
+        intake?.format?.traits?.hasPayerIDs == true
             && intake?.inlineMapping.fields["customer_id"]?.contains(where: \.isInConfiguration) != true
     }
 }
@@ -75,7 +82,9 @@ extension Configuration {
     private static func checkOverlap(_ inputs: [InputSettings], _ problems: Problems) {
         for (index, input) in inputs.enumerated() where input.overlap != nil && input.overlap != .separate {
             func add(_ message: String) { problems.add(input.topic.location, "inputs[\(index)].overlap", message) }
-            if ["woocommerce", "shopify", "magento"].contains(input.formatName) {
+            // A marketplace's format maps no order number, and its sales may be repeated in the merchant's own shop.
+            let numbers = input.intake?.format?.fields[MappingSettings.identityPrefix + "order_number"]
+            if input.formatRole == .shop && numbers != nil {
                 add("a shop's own orders always count: set this on the input of the payment provider or the tracker")
             } else if input.overlap == .all && !inputs.contains(where: { $0.saleRole < input.saleRole }) {
                 add("'all' leaves this input's sales to a shop, but no input is a shop's, so none of them would count")

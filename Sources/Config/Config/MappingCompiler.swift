@@ -46,7 +46,7 @@ final class MappingCompiler {
                 "is required for this format: the events that a record contains, such as [{ type: order, fields: { … } }]"
             )
         }
-        let formatName = intake.formatName == InputSettings.Format.mapped.rawValue ? nil : intake.formatName
+        let formatName = intake.format == nil ? nil : intake.formatName
         let shop = (intake.inlineMapping.shop ?? intake.format?.shop)?.value ?? formatName ?? input.topic.value
         var mapping = SourceMapping(topic: input.topic.value, shop: shop, events: events, money: money)
         let layers = [intake.inlineMapping, intake.format].compactMap { $0 }
@@ -56,12 +56,14 @@ final class MappingCompiler {
         mapping.backfillConditions = (layers.lazy.compactMap(\.backfillConditions).first ?? []).map(compiler.conditions)
         mapping.deletionMarks = compiler.paths(layers.lazy.compactMap(\.deletionMarks).first ?? [])
         mapping.skipsFreeOrders = layers.lazy.compactMap(\.skipsFreeOrders).first ?? false
-        mapping.hasLocalConnectTimestamps = formatName == "debezium" && compiler.zone != nil
+        let traits = intake.format?.traits
+        mapping.hasLocalConnectTimestamps = traits?.hasLocalTimestamps == true && compiler.zone != nil
         mapping.dateZone = calendar
-        mapping.hasPreviousRows = formatName == "debezium" || formatName == "debezium-mongodb"
-        mapping.hasPreviousAttributes = formatName == "stripe"
-        let hasRows = mapping.hasPreviousRows || formatName == "jdbc"
-        mapping.grantParents = hasRows ? [] : PortraitMapping.grantParents(isCloudEvents: formatName == "cloudevents")
+        mapping.hasPreviousRows = traits?.envelope == .debezium
+        mapping.hasPreviousAttributes = traits?.envelope == .stripe
+        let hasRows = traits?.role == .database
+        mapping.grantParents =
+            hasRows ? [] : PortraitMapping.grantParents(isCloudEvents: traits?.envelope == .cloudevents)
         mapping.direct = direct
         mapping.directEvents = direct.map { compiler.directEvents($0, hasRows: hasRows) } ?? []
         compiler.checkMoney(mapping)
@@ -70,7 +72,7 @@ final class MappingCompiler {
 
     private init(_ intake: IntakeSettings, _ key: String, _ problems: Problems) {
         (own, format, self.key, self.problems) = (intake.inlineMapping, intake.format, key, problems)
-        isNative = [InputSettings.Format.native, .cloudevents].contains { $0.rawValue == intake.formatName }
+        isNative = intake.format?.traits?.role == .events
     }
 
     /// Reports a problem unless it has already been reported, which happens if several events share a field.

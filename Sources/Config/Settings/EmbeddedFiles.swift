@@ -1,6 +1,7 @@
 // The files that are embedded in the executable: the YAML files that a configuration selects by name, and the
 // configuration's JSON Schema.
 import Assets
+import Model
 
 /// A folder of embedded YAML files. Each file starts with a one-line summary comment.
 package protocol EmbeddedFiles {
@@ -14,8 +15,11 @@ package enum BuiltInFormats: EmbeddedFiles {
     package static let folder = "Formats"
     /// RudderStack uses the same event format as Segment.
     package static let aliases = ["rudderstack": "segment"]
-    package static let trackers = ["segment", "rudderstack", "sensors"]
-    package static let paymentProviders = ["stripe", "square", "adyen", "adyen-captures"]
+
+    /// Reads the role from a format's file, for commands that have no input with that format yet.
+    package static func role(of name: String) -> SourceTraits.Role? {
+        file(name).flatMap { SettingsLoader.readFormat($0, name, Problems(), PortraitSchema()) }?.traits?.role
+    }
 }
 
 /// The presets, which are predefined ladders (customer segmentations), warnings and tags.

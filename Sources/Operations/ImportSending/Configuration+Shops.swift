@@ -14,7 +14,7 @@ extension Configuration {
     private var orderInputs: [InputSettings] {
         settings.inputs.filter { input in
             let events = source(of: input)?.events
-            return !BuiltInFormats.trackers.contains(input.formatName)
+            return input.formatRole != .tracker
                 && events?.contains { $0.kind == .order || $0.kind == .purchase } != false
         }
     }

@@ -86,16 +86,17 @@ struct SourceAddition {
         if change.settings.routesCustomers, let time = change.editor.scalar(at: ["inputs", "0", "click_dedup"]) {
             keys.append("click_dedup: \(time.quotedJSON)")
         }
-        if BuiltInFormats.sellers.contains(format) && change.inputs.contains(where: { $0.formatName == format }) {
+        let role = BuiltInFormats.role(of: format)
+        if role?.isSeller == true && change.inputs.contains(where: { $0.formatName == format }) {
             // A payment provider's ids are unique across all of its accounts.
-            let hasPrefix = !BuiltInFormats.paymentProviders.contains(format)
+            let hasPrefix = role != .payments
             keys += ["shop: \(name)"] + (hasPrefix ? ["prefix: \(name)-"] : [])
             change.notes.append(
                 "This is a shop of its own, so import its exports with --shop \(name)."
                     + (hasPrefix ? " Its ids get a prefix, because two shops may use the same numbers." : ""))
         }
         change.editor.append("{ \(keys.joined(separator: ", ")) }", to: ["inputs"])
-        if BuiltInFormats.trackers.contains(format) { prepareForAnonymousIDs() }
+        if role == .tracker { prepareForAnonymousIDs() }
         return change.inputs.count
     }
 

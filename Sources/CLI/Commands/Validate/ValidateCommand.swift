@@ -284,7 +284,7 @@ struct ValidateCommand {
     private func advise(_ inspector: RecordInspector) {
         let written = configuration.settings.inputs.first { $0.topic.value == input.topic }
         guard input.source == nil else {
-            return printOut(MappingAdvice(inspector, format: written?.formatName ?? "").text)
+            return printOut(MappingAdvice(inspector, role: written?.formatRole).text)
         }
         var reason: String?
         if let mismatch = inspector.firstKeyMismatch {

@@ -1,4 +1,5 @@
 # Adyen's standard webhooks: payments, refunds and chargebacks. For manual capture, use adyen-captures.
+source: { name: adyen, role: payments }
 each: /notificationItems/*/NotificationRequestItem
 test: { record/live: false }
 events:

@@ -1,5 +1,6 @@
 # Order documents that Debezium captures from a MongoDB collection.
 # With the ExtractNewDocumentState transformation, the record is just the document.
+source: { name: debezium-mongodb, role: database, envelope: debezium }
 each: [/after, record]
 names: loose
 # Debezium's initial snapshot of the collection is backfill.

@@ -1,6 +1,7 @@
 # Table rows that Debezium captures (PostgreSQL, MySQL, SQL Server, Oracle): events with rfmd's field names or, with intake: true, order updates.
 # With the ExtractNewRecordState transformation, the record is just the row.
 # A base64 decimal without a schema needs its scale: fields: { amount: { at: /total, scale: 2 } }
+source: { name: debezium, role: database, envelope: debezium, local_timestamps: true }
 each: [/after, /payload/after, record]
 names: loose
 # Debezium's initial snapshot of the table is backfill.

@@ -1,4 +1,5 @@
 # Orders, credit memos and customers from the REST API of Magento and Adobe Commerce, with the full order on every change.
+source: { name: magento, role: shop, proven_with: [stripe, adyen, adyen-captures] }
 zone: UTC
 events:
   # A credit memo. A later order update includes its amount in total_refunded.

@@ -1,4 +1,5 @@
 # Flat JSON with rfmd's own field names (docs/inputs.md).
+source: { name: native, role: events }
 kind:
   at: /type
   purchase: [purchase]

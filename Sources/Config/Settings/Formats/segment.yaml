@@ -1,4 +1,5 @@
 # Segment and RudderStack calls that follow their e-commerce specification, single or batched.
+source: { name: segment, role: tracker }
 each: [/batch/*, record]
 events:
   - type: erase

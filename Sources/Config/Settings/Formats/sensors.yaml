@@ -1,4 +1,5 @@
 # 神策 (Sensors Data) events. Each shop chooses its event names, so list yours: kind: { purchase: [PayOrder], refund: [RefundOrder] }
+source: { name: sensors, role: tracker }
 kind: { at: /event }
 events:
   - type: profile

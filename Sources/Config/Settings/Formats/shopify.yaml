@@ -1,4 +1,5 @@
 # Shopify order, refund and customer webhooks (X-Shopify-Topic: orders/*, refunds/create, customers/*), direct or through EventBridge, and GraphQL orders.
+source: { name: shopify, role: shop }
 each: [/detail/payload, record]
 names: loose
 test: [{ /test: true }, { /transactions/*/test: true }]

@@ -1,4 +1,5 @@
 # Square's payment, refund, dispute and customer webhooks (payment.*, refund.*, dispute.*, customer.*).
+source: { name: square, role: payments, payer_ids: true }
 events:
   - type: reject
     when: { /type: [payment.created, payment.updated], /data/object/payment: null }

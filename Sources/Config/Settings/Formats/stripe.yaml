@@ -1,4 +1,5 @@
 # Stripe's charge, dispute, invoice and customer events (from webhooks or an event destination that writes to Kafka), direct or through EventBridge.
+source: { name: stripe, role: payments, envelope: stripe, payer_ids: true }
 each: [/detail, record]
 test: { /livemode: false }
 events:

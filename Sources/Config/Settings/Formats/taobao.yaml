@@ -1,4 +1,5 @@
 # 淘宝 (Taobao) and 天猫 (Tmall) Open Platform messages (taobao_trade_*, taobao_refund_*).
+source: { name: taobao, role: shop }
 zone: Asia/Shanghai
 names: loose
 events:

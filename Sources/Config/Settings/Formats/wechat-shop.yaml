@@ -1,4 +1,5 @@
 # 微信小店 (WeChat Shop) orders and after-sales orders from its API. Amounts are in fen.
+source: { name: wechat-shop, role: shop }
 events:
   # A refund is requested and negotiated first. It counts only when the money has been paid back.
   - type: refund

@@ -1,4 +1,5 @@
 # WooCommerce's order and customer webhooks (X-WC-Webhook-Topic: order.*, customer.*).
+source: { name: woocommerce, role: shop, proven_with: [stripe, square] }
 events:
   # Skip subscriptions. They look like orders, but their payments arrive as separate orders.
   - type: skip

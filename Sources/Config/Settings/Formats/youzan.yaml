@@ -1,4 +1,5 @@
 # 有赞 (Youzan) trade and refund messages (trade_*), whose `msg` is URL-encoded JSON.
+source: { name: youzan, role: shop }
 zone: Asia/Shanghai
 test: { /test: true }
 events:

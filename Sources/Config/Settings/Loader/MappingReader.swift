@@ -6,14 +6,31 @@ struct MappingReader {
     private var section: Section
     private let problems: Problems
     private let schema: PortraitSchema
-    private let isBuiltIn: Bool
+    /// Whether this is a format with `source`, whose fields mean the same whatever the configuration declares.
+    private let hasTraits: Bool
 
     /// Reads the mapping keys in `section`. The caller must read any other keys and then call `finish`.
-    static func read(_ section: inout Section, _ schema: PortraitSchema, isBuiltIn: Bool = false) -> MappingSettings {
-        var reader = MappingReader(section: section, problems: section.problems, schema: schema, isBuiltIn: isBuiltIn)
-        let mapping = reader.mapping()
+    static func read(_ section: inout Section, _ schema: PortraitSchema, isFormat: Bool = false) -> MappingSettings {
+        let traits = isFormat ? section.section("source").map(readTraits) : nil
+        var reader = MappingReader(
+            section: section, problems: section.problems, schema: schema, hasTraits: traits != nil)
+        var mapping = reader.mapping()
+        mapping.traits = traits
         section = reader.section
         return mapping
+    }
+
+    private static func readTraits(_ source: Section) -> SourceTraits {
+        var section = source
+        defer { section.finish() }
+        if section.node("role") == nil { _ = section.required("role", at: section.location) }
+        let providers = section.items("proven_with")
+        return SourceTraits(
+            name: section.nonEmpty("name")?.value, role: section.choice("role", SourceTraits.Role.self),
+            envelope: section.choice("envelope", SourceTraits.Envelope.self),
+            hasLocalTimestamps: section.flag("local_timestamps") ?? false,
+            hasPayerIDs: section.flag("payer_ids") ?? false,
+            provenProviders: providers.compactMap { source.text(of: $0, key: source.fullKey("proven_with"))?.value })
     }
 
     private enum Names: String, CaseIterable { case exact, loose }
@@ -158,7 +175,7 @@ struct MappingReader {
         // A dimension is a fact about an order. If the user declares one with the same name as an identity field, the
         // dimension takes precedence in their own mappings.
         let identityNames = MappingSettings.identityFields.filter {
-            isBuiltIn || isRequest || !schema.dimensions.contains($0)
+            hasTraits || isRequest || !schema.dimensions.contains($0)
         }
         for name in identityNames {
             guard let node = section.node(name) else { continue }
@@ -234,11 +251,11 @@ struct MappingReader {
         for name in Set(MappingSettings.shortNames + schema.dimensions).subtracting(taken).sorted()
         where fields[name] == nil {
             let found = read(name, in: &section, as: "dimension")
-            if isBuiltIn || schema.dimensions.contains(name) { fields[name] = found }
-            if !isBuiltIn && declared.contains(name) { fields[prefix + name, default: []] += found }
+            if hasTraits || schema.dimensions.contains(name) { fields[name] = found }
+            if !hasTraits && declared.contains(name) { fields[prefix + name, default: []] += found }
         }
         let action = read("action", in: &section, as: "action")
-        if isBuiltIn || !schema.actions.isEmpty { fields["action"] = action }
+        if hasTraits || !schema.actions.isEmpty { fields["action"] = action }
     }
 
     private func sources(
@@ -260,7 +277,7 @@ struct MappingReader {
     static let sourceKeys: Set<String> = {
         let problems = Problems(file: "", source: SourceText(""))
         var section = Section(nil, path: "", problems: problems)
-        let reader = MappingReader(section: section, problems: problems, schema: PortraitSchema(), isBuiltIn: false)
+        let reader = MappingReader(section: section, problems: problems, schema: PortraitSchema(), hasTraits: false)
         var source = MappingSettings.Source(.sum([], times: []))
         for field in MappingSettings.fieldNames + ["attribute"] {
             _ = reader.readOrigins(&section, field)

@@ -46,14 +46,15 @@ extension SettingsLoader {
         }
         let formatName = format ?? Located(InputSettings.Format.native.rawValue, location: section.location)
         var formatMapping = loadFormat(formatName, section, settings.schema)
-        if settings.identity == nil && BuiltInFormats.names.contains(formatName.value) {
-            formatMapping?.events.removeAll(where: \.isLinkOnly)
-        }
+        let traits = formatMapping?.traits
+        if settings.identity == nil && traits != nil { formatMapping?.events.removeAll(where: \.isLinkOnly) }
+        // An alias keeps its own name, because the intake stores orders under it.
+        let declaredName = BuiltInFormats.aliases[formatName.value] == nil ? traits?.name : nil
         var intake = IntakeSettings(
-            inlineMapping: inlineMapping, format: formatMapping, formatName: formatName.value,
+            inlineMapping: inlineMapping, format: formatMapping, formatName: declaredName ?? formatName.value,
             isValid: section.problems.list.count == problemsBefore, wouldBeReadDirectly: intakeKey == nil)
         if intake.wouldBeReadDirectly { intake.matchDirectInputBehaviour() }
-        if formatName.value == InputSettings.Format.cloudevents.rawValue { intake.format?.requireVersionNumbers() }
+        if traits?.envelope == .cloudevents { intake.format?.requireVersionNumbers() }
         return intake
     }
 
@@ -156,7 +157,7 @@ extension SettingsLoader {
         let problems = section.problems
         if format.value == InputSettings.Format.mapped.rawValue { return nil }
         if let bytes = BuiltInFormats.file(format.value) {
-            return read(bytes, "format \(format.value)", problems, schema, isBuiltIn: true)
+            return readFormat(bytes, "format \(format.value)", problems, schema)
         }
         guard format.value.contains("/") else {
             reportUnknownFormat(format, problems)
@@ -168,15 +169,15 @@ extension SettingsLoader {
         do throws(TextFailure) {
             let text = try contents(of: path, for: section.origin)
             problems.formatFiles.texts[path] = text
-            return read(text, path, problems, schema, isBuiltIn: false)
+            return readFormat(text, path, problems, schema)
         } catch {
             problems.add(at: format, error.text)
             return nil
         }
     }
 
-    private static func read(
-        _ file: [UInt8], _ name: String, _ problems: Problems, _ schema: PortraitSchema, isBuiltIn: Bool
+    static func readFormat(
+        _ file: [UInt8], _ name: String, _ problems: Problems, _ schema: PortraitSchema
     ) -> MappingSettings? {
         let bytes = TextNormaliser.normalise(file)
         let text = String(decoding: bytes.prefix(Limits.configurationBytes), as: UTF8.self)
@@ -196,7 +197,7 @@ extension SettingsLoader {
                 var section = Section(
                     try YAMLReader.read(bytes, source, from: .verbatim)?.inFile(fileIndex), path: "", problems: problems
                 )
-                let mapping = MappingReader.read(&section, schema, isBuiltIn: isBuiltIn)
+                let mapping = MappingReader.read(&section, schema, isFormat: true)
                 section.finish()
                 return mapping
             } catch {

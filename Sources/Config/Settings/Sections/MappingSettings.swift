@@ -93,13 +93,15 @@ package struct MappingSettings: Sendable {
         package var expected: String?
 
         /// Whether this is a profile event whose only field is `also`, which links further ids to the customer.
-        /// Built-in formats keep such events only if `identity` is configured.
+        /// Formats with `source` keep such events only if `identity` is configured.
         var isLinkOnly: Bool {
             kind == "profile"
                 && fields.filter { !$0.value.isEmpty }.map(\.key) == [MappingSettings.identityPrefix + "also"]
         }
     }
 
+    /// Nil for an input's own mapping, and for a format file without `source`.
+    package var traits: SourceTraits?
     /// The paths of the events within a record, such as `/items/*`. Other paths are relative to each event.
     package var each: [Located<String>] = []
     package var matchesNamesLoosely: Bool?
@@ -154,12 +156,33 @@ package struct MappingSettings: Sendable {
     package static let shortNames = ["channel", "region", "store", "category", "coupon", "product"]
 }
 
+/// A format file's `source` section, which describes the system that writes the records (docs/mapping.md).
+package struct SourceTraits: Sendable {
+    package enum Role: String, CaseIterable, Sendable {
+        case shop, payments, tracker, database, events
+
+        /// Whether the format is written for exactly the records of one shop platform or payment provider.
+        package var isSeller: Bool { self == .shop || self == .payments }
+    }
+
+    package enum Envelope: String, CaseIterable, Sendable { case cloudevents, debezium, stripe }
+
+    var name: String?
+    package var role: Role?
+    package var envelope: Envelope?
+    package var hasLocalTimestamps: Bool
+    /// Whether the provider makes up its customer ids. Adyen, for example, reports those that the shop chose.
+    package var hasPayerIDs: Bool
+    /// The providers whose usual module for this shop platform names the order in each payment.
+    package var provenProviders: [String]
+}
+
 /// The settings of an input whose records the intake converts to native events.
 package struct IntakeSettings: Sendable {
     /// The mapping written in the input itself, which takes precedence over the format's mapping.
     package var inlineMapping: MappingSettings
     package var format: MappingSettings?
-    /// The name of a built-in format, or the path of a format file.
+    /// The format's `source.name`, or else `format` as it is written. It identifies the format, and implies no traits.
     package var formatName: String
     /// Whether the input was read without problems. If not, a key that seems to be missing may only be misspelt.
     package var isValid: Bool

@@ -4,11 +4,6 @@ import Intake
 import Settings
 
 extension Configuration {
-    /// The providers whose usual module for a shop's platform names the order in each payment.
-    private static let provenPairs = [
-        "woocommerce": ["stripe", "square"], "magento": ["stripe", "adyen", "adyen-captures"],
-    ]
-
     var overlapAdvice: [Advice] {
         let sellers = settings.inputs.enumerated().filter { suppliesSales($0.element) }
         return sellers.compactMap { index, input in
@@ -22,7 +17,7 @@ extension Configuration {
                     text: "\(text) (docs/several-sources.md)", location: input.topic.location, key: key,
                     settings: settings, input: input)
             }
-            if input.overlap != nil || Configuration.provenPairs[shop.formatName]?.contains(input.formatName) == true {
+            if input.overlap != nil || shop.intake?.format?.traits?.provenProviders.contains(input.formatName) == true {
                 if settings.identity != nil { return nil }
                 return advice(
                     "identity", "\(both) have different ids for a buyer, who becomes two customers: add identity: {}")
@@ -58,11 +53,11 @@ extension Configuration {
         let routes = settings.receive.routes.filter { $0.topic.value == input.topic.value }
         if !routes.isEmpty && routes.allSatisfy({ $0.only == .clicks }) { return false }
         guard let events = sources.first(where: { $0.topic == input.topic.value })?.events else { return true }
-        guard BuiltInFormats.trackers.contains(input.formatName) else {
+        let own = input.intake?.inlineMapping.kinds["purchase"]?.compactMap(\.value).first
+        let usual = input.intake?.format?.events.first { $0.kind == "purchase" }?.when.joined().first?.values.first
+        guard input.formatRole == .tracker, let purchase = own ?? usual?.value else {
             return events.contains { $0.kind == .order || $0.kind == .purchase }
         }
-        let own = input.intake?.inlineMapping.kinds["purchase"]?.compactMap(\.value).first
-        let purchase = own ?? (input.formatName == "sensors" ? "PayOrder" : "order completed")
         let rule = Array(purchase.utf8).withUnsafeBytes { name in
             events.first { event in
                 event.when.joined().contains { !$0.isNegated && $0.patterns.contains { $0.matches(name) } }

@@ -8,11 +8,11 @@ import TextIO
 package struct MappingAdvice {
     package let text: String
 
-    package init(_ inspector: RecordInspector, format: String) {
+    package init(_ inspector: RecordInspector, role: SourceTraits.Role?) {
         text = [
             MappingAdvice.missingFieldsAdvice(inspector), MappingAdvice.statusAdvice(inspector),
             // A vendor's format leaves fields out on purpose, such as the time at which an order was paid.
-            BuiltInFormats.sellers.contains(format) ? nil : MappingAdvice.unmappedFieldsAdvice(inspector),
+            role?.isSeller == true ? nil : MappingAdvice.unmappedFieldsAdvice(inspector),
         ].compactMap(\.self).joined()
     }
 

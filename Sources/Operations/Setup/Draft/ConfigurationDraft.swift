@@ -65,7 +65,7 @@ package struct ConfigurationDraft {
         }
     }
 
-    private var isTracker: Bool { BuiltInFormats.trackers.contains(match?.input.format ?? chosenFormat ?? "") }
+    private var isTracker: Bool { (match?.input.format ?? chosenFormat).flatMap(BuiltInFormats.role) == .tracker }
     package var guessesFormat: Bool { chosenFormat == nil && !hasRecords }
     /// Whether the user must write a mapping before rfmd can read the topic.
     package var needsMapping: Bool { chosenFormat == nil && hasRecords && match == nil }

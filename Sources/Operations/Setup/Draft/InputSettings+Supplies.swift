@@ -4,12 +4,6 @@ import Import
 import Model
 import Settings
 
-extension BuiltInFormats {
-    /// The formats of one shop platform or payment provider. They are written for exactly that vendor's records.
-    package static let sellers = Set(names).subtracting(
-        ["native", "cloudevents", "debezium", "debezium-mongodb", "jdbc"] + trackers)
-}
-
 extension InputSettings {
     private var mappings: [MappingSettings] { [intake?.inlineMapping, intake?.format].compactMap(\.self) }
 
@@ -21,9 +15,8 @@ extension InputSettings {
     /// A feedback event can be an unsubscribe, which refuses every consent. Native events do not count: they could carry
     /// opt-outs, but every new shop has such an input that nobody uses.
     package func supplies(consent name: String) -> Bool {
-        let isNative = ["native", "cloudevents"].contains(formatName)
-        return supplies(MappingSettings.attributePrefix + name)
-            || !isNative && mappings.flatMap(\.events).contains { $0.kind == "feedback" }
+        supplies(MappingSettings.attributePrefix + name)
+            || formatRole != .events && mappings.flatMap(\.events).contains { $0.kind == "feedback" }
     }
 }
 
