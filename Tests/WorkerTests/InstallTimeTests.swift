@@ -60,8 +60,15 @@ import Testing
         #expect(step(after: 7 * Self.day, intakeLag: Self.day) == .wait)
     }
 
-    @Test func theTimersOfAnOutageFireUnderTheNewRules() {
-        #expect(step(after: 40 * Self.day) == .install)
+    /// The recency counts calendar days, so the timer is due at midnight.
+    @Test(arguments: [40_000, 10 * day]) func theTimersOfAnOutageFireUnderTheNewRules(overdue: Int64) {
+        let silence = 30 * Self.day - 8 * 3_600_000
+        let justBefore = Self.orderedAt + silence - 1
+        #expect(step(after: silence + overdue) == .advanceClock(to: justBefore))
+        var slice = shard.emptySlice(wallTime: Self.orderedAt + silence + overdue)
+        slice.caughtUpAt = justBefore
+        shard.apply(slice, headers: { _ in [] }, release: { _ in })
+        #expect(step(after: silence + overdue) == .install)
     }
 
     @Test mutating func aNewInputIsReadBeforeTheClockAdvances() {

@@ -36,9 +36,21 @@ extension Shard {
         }
         guard caughtUpTimes.count == inputs.count, let caughtUpAt = caughtUpTimes.min(), caughtUpAt >= target
         else { return .wait }
+        if endsBackfill { return .advanceClock(to: caughtUpAt) }
         // The timers of an outage fire under the new rules, because the daemon may have been stopped to correct the old.
-        if !endsBackfill && engine.hasDue(at: target) { return .install }
-        return .advanceClock(to: caughtUpAt)
+        let time = lastTimeWithoutTimers(in: clock...caughtUpAt)
+        return time > clock ? .advanceClock(to: time) : .install
+    }
+
+    /// Returns the start of `times` if a timer is due even then.
+    private func lastTimeWithoutTimers(in times: ClosedRange<Int64>) -> Int64 {
+        var (free, due) = (times.lowerBound, times.upperBound)
+        guard engine.hasDue(at: due) else { return due }
+        while due - free > 1 {
+            let middle = free + (due - free) / 2
+            if engine.hasDue(at: middle) { due = middle } else { free = middle }
+        }
+        return free
     }
 }
 
