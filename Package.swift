@@ -185,7 +185,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Intake", "Tables", "Import",
                 "Worker", "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup",
-                "Offline", "Topics", "DeadLetters", "Refits",
+                "Offline", "Folders", "Topics", "DeadLetters", "Refits",
             ]),
         library(
             "Operations/Setup",
@@ -204,8 +204,8 @@ let package = Package(
             "Operations/Identity",
             [
                 "Model", "Engine", "Codec", "SQLite", "Threads", "TextIO", "HTTPServer", "Intake", "Worker",
-                "KafkaTransport", "LocalLog", "SnapshotStore", "Delivery", "Settings", "Config", "Backup", "Offline",
-                "Folders", "Queries",
+                "KafkaTransport", "LocalLog", "SnapshotStore", "Delivery", "Reporting", "Settings", "Config", "Backup",
+                "Offline", "Folders", "Queries",
             ]),
 
         // Services: the four programs that keep running, and `rfmd serve`, which supervises them.
@@ -219,7 +219,7 @@ let package = Package(
             "Services/Receiver",
             [
                 "Model", "Disk", "Threads", "Processes", "Telemetry", "HTTPServer", "Webhooks", "Worker", "LocalLog",
-                "Feed", "Settings", "Config", "Backup", "Hosting",
+                "Feed", "Reporting", "Settings", "Config", "Backup", "Folders", "Hosting",
             ]),
         library(
             "Services/Daemon",
@@ -245,8 +245,8 @@ let package = Package(
             "Services/Supervisor",
             [
                 "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
-                "Cockpit", "Settings", "Config", "Folders", "Hosting", "Receiver", "Daemon", "SenderService",
-                "CockpitService",
+                "Reporting", "Cockpit", "Settings", "Config", "Folders", "Hosting", "Receiver", "Daemon",
+                "SenderService", "CockpitService",
             ]),
 
         // CLI: parses arguments and prints.

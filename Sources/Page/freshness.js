@@ -26,11 +26,13 @@ export function showFreshness(answer, { isKnown, isLost, refresh }) {
     isOld = isLost || isBehind,
     incomplete = answer?.incomplete_customers || answer?.filter?.incomplete_customers,
     when = time && (isPresent(time) ? clock(time) : `${day(time)} ${clock(time)}`),
-    state = isLost ? 'fresh.off' : isBehind ? 'fresh.stale' : isDemo() ? 'fresh.demo' : 'fresh.live';
+    hasProblem = answer?.problems?.some(each => each.remedy),
+    current = isDemo() ? 'fresh.demo' : hasProblem ? 'fresh.problem' : 'fresh.live',
+    state = isLost ? 'fresh.off' : isBehind ? 'fresh.stale' : current;
   const pulse = () =>
     h(
       'span',
-      { class: `fresh ${isOld ? 'old' : ''} ${isDemo() ? 'source' : ''}` },
+      { class: `fresh ${isOld || hasProblem ? 'old' : ''} ${isDemo() ? 'source' : ''}` },
       h('i', { class: 'pulse', 'aria-hidden': 'true' }),
       t(state),
       time && asOf(time, when),

@@ -1,5 +1,5 @@
 // Is it well, and if not, what do I do?
-import { ask, isDemo, isFiles, knownUntil, rfmd, service, session } from './api.js';
+import { ask, href, isDemo, isFiles, knownUntil, rfmd, service, session } from './api.js';
 import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
 import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
@@ -7,9 +7,17 @@ import { fold } from './uplift.js';
 
 const MINUTE = 60,
   HOUR = 3600;
-// These thresholds match the alerts in docs/tasks/monitor.md.
-const LATE = 5 * MINUTE,
-  FULL = 0.9;
+// These problems are also why the daemon is not ready.
+const STOPPING = ['log_damaged', 'service_stopped'];
+const REMEDIES = {
+  service_stopped: 'reload',
+  backup_unmounted: 'backup',
+  backup_failed: 'backup',
+  backup_overdue: 'backup',
+  actions_paused: 'resume',
+  reload_rejected: 'reload',
+  edits_left_out: 'edits',
+};
 
 const size = bytes => {
   const power = Math.min(4, Math.max(0, Math.floor(Math.log2(Math.max(bytes, 1)) / 10)));
@@ -32,47 +40,68 @@ const fullTime = at => known(at, x => `${day(x)} ${clock(x)}`);
 /** @type {(alert: {input: ?string, last_delivery: ?string}) => {input: string, time: string}} */
 export const stopWords = ({ input, last_delivery: at }) => ({ input: input ?? t('input.any'), time: fullTime(at) });
 
+/** @type {(problems?: {kind: string}[]) => ?HTMLElement} Names the gravest problem, and leads to all of them. */
+export const problemNotice = ([worst] = []) =>
+  worst
+    ? h(
+        'div',
+        { class: 'strip warned doubt' },
+        icon('alert'),
+        h('p', {}, h('b', {}, t(`trouble.${worst.kind}`))),
+        h('a', { class: 'button', href: href('operations') }, t('do')),
+      )
+    : null;
+
 // What is wrong, the worst first: what, why, and what to do about it.
 function troubles(x) {
   const d = x.daemon,
     away = x.parts.filter(s => s.state === 'away'),
     lost = x.rejected.reduce((sum, r) => sum + r.last_24h, 0),
-    stuck = x.delivery?.destinations.filter(each => !['ok', 'throttled'].includes(each.state)) ?? [],
-    orphaned = x.delivery?.orphaned ?? [],
-    full = d?.memory_limit_bytes && d.memory_bytes / d.memory_limit_bytes;
+    problems = x.problems ?? [],
+    kinds = [...new Set(problems.map(each => each.kind))],
+    stops = kinds.filter(kind => STOPPING.includes(kind)),
+    explained = kind => details(kind, x, problems.filter(each => each.kind === kind).map(each => each.text));
   return [
-    d && !d.is_ready && ['unready', d.problems.join('; '), service('log'), {}],
+    ...stops.flatMap(explained),
+    d && !d.is_ready && !stops.length && ['unready', d.problems.join('; '), service('log'), {}],
     !d && ['silent', x.daemon_problem, service('status'), {}],
     x.problem && ['cockpit', x.problem, service('log', 'rfmd-cockpit'), {}],
     away.length && ['away', away[0].reason, service('log', 'rfmd-cockpit'), {}],
     x.delivery?.problem && ['sender', x.delivery.problem, service('status', 'rfmd-deliver'), {}],
-    d?.lag_seconds >= LATE && [
-      'late',
-      t('trouble.late.why', { n: d.lag_records }),
-      rfmd('top'),
-      { x: span(d.lag_seconds) },
-    ],
-    full >= FULL && [
-      'full',
-      t('of', { a: size(d.memory_bytes), b: size(d.memory_limit_bytes) }),
-      null,
-      { x: pct(full) },
-    ],
-    ...(x.sources?.alerts ?? []).map(a => [
-      'source',
-      x.sources.actions_waiting && t('trouble.source.why'),
-      rfmd('resume --silence-is-real'),
-      { x: t(`alert.${a.id}`, stopWords(a)) },
-    ]),
-    stuck.length && ['destinations', stuck.map(each => each.name).join(', '), null, { n: stuck.length }],
-    orphaned.length && [
-      'orphaned',
-      orphaned.map(each => each.name).join(', '),
-      null,
-      { n: orphaned.reduce((sum, each) => sum + each.messages, 0) },
-    ],
+    ...kinds.filter(kind => !stops.includes(kind)).flatMap(explained),
     lost && ['rejected', null, null, { n: lost }],
   ].filter(Boolean);
+}
+
+/**
+ * Puts one kind of the server's problems into the page's words, with the figures that the response has for it.
+ * @type {(kind: string, x: Object, texts: string[]) => Array[]}
+ */
+function details(kind, { daemon: d, sources, delivery }, texts) {
+  const why = texts.join('; ');
+  switch (kind) {
+    case 'lag_high':
+      return [['late', t('trouble.late.why', { n: d.lag_records }), rfmd('top'), { x: span(d.lag_seconds) }]];
+    case 'memory_nearly_full': {
+      const used = t('of', { a: size(d.memory_bytes), b: size(d.memory_limit_bytes) });
+      return [['full', used, null, { x: pct(d.memory_bytes / d.memory_limit_bytes) }]];
+    }
+    case 'source_stopped':
+      return sources.alerts.map(a => [
+        'source',
+        sources.actions_waiting && t('trouble.source.why'),
+        rfmd('resume --silence-is-real'),
+        { x: t(`alert.${a.id}`, stopWords(a)) },
+      ]);
+    case 'destination_paused':
+      return [['destinations', why, null, { n: texts.length }]];
+    case 'messages_orphaned': {
+      const n = delivery?.orphaned?.reduce((sum, each) => sum + each.messages, 0);
+      return [n ? ['orphaned', why, null, { n }] : [kind, why, rfmd('deliver status'), {}]];
+    }
+    default:
+      return [[kind, why, kind in REMEDIES ? rfmd(REMEDIES[kind]) : null, {}]];
+  }
 }
 
 const command = text => h('span', { class: 'command' }, h('code', {}, text), copier(text, t('copy.command')));
@@ -80,7 +109,7 @@ const command = text => h('span', { class: 'command' }, h('code', {}, text), cop
 const advice = ([name, why, text, words]) =>
   h(
     'li',
-    { class: ['unready', 'away', 'late'].includes(name) ? 'high' : 'medium' },
+    { class: ['unready', 'away', 'late', ...STOPPING].includes(name) ? 'high' : 'medium' },
     icon('alert'),
     h(
       'div',

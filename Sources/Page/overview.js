@@ -23,7 +23,7 @@ import {
 import { amount, sum, trend, ring } from './charts.js';
 import { begun } from './changes.js';
 import { isOpen, reason } from './follow-up.js';
-import { stopWords } from './operations.js';
+import { problemNotice, stopWords } from './operations.js';
 import { dayCount, during, period, periodName, periodControl, periodDates } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
 import { guestsSentence, revenueCard, shiftNotes, shiftSentence } from './shift.js';
@@ -310,6 +310,7 @@ export default {
       { class: 'stack' },
       // A shop that lives on files needs the next one first.
       heading(first, second, x.orders_known_until ? uploadLink() || calls : calls || uploadLink()),
+      problemNotice(x.problems),
       doubtNotice(x.lastUpload),
       knownOrdersNotice(x),
       periodDates(isCompared ? x : { period: x.period }),

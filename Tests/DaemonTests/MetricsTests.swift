@@ -61,18 +61,15 @@ import Testing
         let fits = FitStatus(
             inForce: FitRecord(fit, publishedAt: fit.asOf),
             heldBack: FitRecord(fit, publishedAt: fit.asOf, heldBackShare: 3_400), needsModel: true)
-        var settings = Settings()
-        settings.backup.folder = "/nonexistent"
-        settings.snapshots.folder.value = "/nonexistent"
         let metrics = DaemonMetrics(
-            workers: [worker], intake: intake, isReady: true,
+            workers: [worker], intake: intake,
             settings: .init(
                 memoryLimit: 1 << 30, bytesPerShard: 1 << 29, snapshotIntervalMilliseconds: 300_000, schema: schema,
-                playbooks: playbooks, mergesCustomers: routesCustomers, erasesCustomers: routesCustomers,
-                backups: BackupFolder(settings)),
+                playbooks: playbooks, mergesCustomers: routesCustomers, erasesCustomers: routesCustomers),
             fits: fits, areActionsPaused: playbooks.isEmpty ? nil : false,
             edits: EditStatus(edits: EditLog(group: "shop"), inForce: 0, problems: []),
-            log: isServed ? .init(bytes: 1 << 20, freeDiskBytes: 1 << 40) : nil, now: 1_796_083_200_000,
+            log: isServed ? .init(bytes: 1 << 20, freeDiskBytes: 1 << 40) : nil,
+            backups: .init(isScheduled: true, findings: .init(), problems: []), now: 1_796_083_200_000,
             monotonicNow: 1_000_000)
         return metrics.text
     }

@@ -113,12 +113,8 @@ import Worker
             readiness: readiness)
         let text = second.text(at: "here", since: first, rows: 1)
         #expect(text.contains("\nready\n\n"))
-        let outdated = DaemonStatus(scrapedAt: 0, metrics: "rfmd_config_last_reload_successful 0", readiness: readiness)
-        #expect(outdated.text(at: "here").contains("the last reload was rejected"))
         let edited = DaemonStatus(
-            scrapedAt: 0, metrics: "rfmd_edits_unusable 1\nrfmd_edits_in_force 2\nrfmd_edits_overridden 3",
-            readiness: readiness)
-        #expect(edited.text(at: "here").contains("edits are left out"))
+            scrapedAt: 0, metrics: "rfmd_edits_in_force 2\nrfmd_edits_overridden 3", readiness: readiness)
         #expect(edited.text(at: "here").contains(/overridden +3 edits; .* 'rfmd edits --discard --overridden'/))
         #expect(edited.text(at: "here").contains("with 2 edits") && !text.contains("edits"))
         #expect(

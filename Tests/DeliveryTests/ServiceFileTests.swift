@@ -392,7 +392,7 @@ import Worker
         let (backups, now) = (BackupFolder(configuration.settings), TrustedClock().now())
         func status() -> String {
             var metrics = MetricsText()
-            backups.add(to: &metrics)
+            BackupWatch(configuration.settings).status().add(to: &metrics)
             return DaemonStatus(scrapedAt: 0, metrics: metrics.text, readiness: "").text(at: "here")
         }
         let own = try [2, 3, 4].map { try backups.newPath(at: now - $0 * day - 1_000) }

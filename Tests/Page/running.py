@@ -46,6 +46,11 @@ def destination(name: str, kind: str, state: str = "ok", reason: str | None = No
     }
 
 
+def problems(*kinds: str) -> list[Answer]:
+    """Returns one problem of the health for each kind."""
+    return [{"kind": kind, "text": "the server's own words", "remedy": "its remedy"} for kind in kinds]
+
+
 def operations(shop: Shop, state: str) -> Answer:
     """All of it."""
     isIll, isAlone = state == "ill", state == "bare"  # pylint: disable=invalid-name
@@ -76,6 +81,7 @@ def operations(shop: Shop, state: str) -> Answer:
         "started": instant(NOW - DAY),
         "behind_seconds": 0.3,
         "problem": None,
+        "problems": problems("lag_high", "memory_nearly_full") if isIll else [],
         "daemon": None if isAlone else daemon(isIll),
         "daemon_problem": "http.listen is not in the configuration" if isAlone else None,
         "delivery": None if isAlone else {"problem": None, "destinations": [destination("erp", "webhook", done=8_412)]},

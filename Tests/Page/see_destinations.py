@@ -1,6 +1,6 @@
 """Checks the Destinations section of the Operations view."""
 
-from running import destination
+from running import destination, problems
 from see_risks import alter, expect_text
 from visit import Place, Visit, expect
 
@@ -13,13 +13,14 @@ TROUBLED = [
     destination("mail", "klaviyo", "throttled", "HTTP 429"),
     destination("cdp", "segment", "stalled", "Kafka cannot be read"),
 ]
+IN_TROUBLE = {"delivery": {"problem": None, "destinations": TROUBLED}, "problems": problems("destination_paused") * 4}
 
 
 def own_destinations_in_trouble(place: Place) -> None:
     """Each destination has its counts and its remedy, and a receiver's words stay text."""
     for language, width, title in (("en-US", 1280, "4 destinations are not"), ("zh-CN", 390, "有 4 个投递目标")):
         with Visit(place, language, width=width) as visit:
-            alter(visit, "operations", lambda answer: answer["delivery"].update(destinations=TROUBLED))
+            alter(visit, "operations", lambda answer: answer.update(IN_TROUBLE))
             visit.open("operations", ".destination")
             expect_text(visit, "main h1", title)
             expect_text(visit, ".destination", "erp", "webhook", MARKUP)
@@ -48,7 +49,7 @@ def own_destinations_that_were_removed(place: Place) -> None:
     orphan = {"name": "crm", "messages": 5, "actions": 4, "first_expires_at": expiry, "last_expires_at": expiry}
     delivery = {"problem": None, "destinations": [], "orphaned": [orphan | {"moves_to": None}]}
     with Visit(place) as visit:
-        alter(visit, "operations", lambda answer: answer.update(delivery=delivery))
+        alter(visit, "operations", lambda answer: answer.update(delivery=delivery, problems=problems("messages_orphaned")))
         visit.open("operations", ".destination")
         expect_text(visit, "main h1", "5 messages are waiting for a destination")
         expect_text(visit, ".destination", "crm", "not configured", "First expiry", "2031")

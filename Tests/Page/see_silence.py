@@ -1,5 +1,6 @@
-"""Checks what Overview and Operations say about sources."""
+"""Checks what Overview and Operations say about sources and backups."""
 
+from running import problems
 from see_risks import alter, expect_text
 from visit import Place, Visit
 
@@ -21,7 +22,7 @@ def own_source_that_has_stopped(place: Place) -> None:
     ):
         with Visit(place, language, width=width) as visit:
             alter(visit, "overview", lambda answer: answer["alerts"].insert(0, ALERT))
-            alter(visit, "operations", lambda answer: answer.update(sources=SOURCES))
+            alter(visit, "operations", lambda answer: answer.update(sources=SOURCES, problems=problems("source_stopped")))
             visit.open("overview", ".alerts")
             expect_text(visit, ".alerts li", title, "2031")
             visit.picture(f"silence-overview-{language}")
@@ -32,6 +33,28 @@ def own_source_that_has_stopped(place: Place) -> None:
             visit.picture(f"silence-operations-{language}")
             visit.fits()
             visit.usable()
+            visit.quiet()
+
+
+def own_backup_that_has_failed(place: Place) -> None:
+    """Overview does not look well, and leads to the reason and the remedy."""
+    for language, width, title, badge in (
+        ("en-US", 1280, "The last backup failed.", "Needs attention"),
+        ("zh-CN", 390, "上一次备份失败了。", "需要处理"),
+    ):
+        with Visit(place, language, width=width) as visit:
+            for route in "overview", "operations":
+                alter(visit, route, lambda answer: answer.update(problems=problems("backup_failed")))
+            visit.open("overview", ".strip.warned")
+            expect_text(visit, ".strip.warned", title)
+            expect_text(visit, "#fresh .old", badge)
+            visit.picture(f"problem-overview-{language}")
+            visit.fits()
+            visit.usable()
+            visit.page.locator(".strip.warned a").click()
+            visit.page.wait_for_selector(".alerts .command")
+            expect_text(visit, "main h1", title)
+            expect_text(visit, "main", "the server's own words", "rfmd backup")
             visit.quiet()
 
 

@@ -43,6 +43,11 @@ def problem(alert: str | None) -> Callable[[WooInstallation, WooLedger], Iterato
 
     def problems(site: WooInstallation, _: WooLedger) -> Iterator[str]:
         found = json.loads(site.run("rfmd status --json --config rfmd.yaml").splitlines()[0])["problems"]
+        # Time passes only while rfmd is stopped, so each step of the story is an outage of its webhooks.
+        outages = [each for each in found if each.startswith("rfmd may have missed webhooks")]
+        if bool(outages) != site.has_missed_webhooks:
+            yield f"at {site.time_of_day}, the status has the outages {outages}"
+        found = [each for each in found if each not in outages]
         if [SOURCE in each for each in found] != ([True] if alert else []):
             yield f"at {site.time_of_day}, the status has the problems {found}"
         alerts = [each for each in json.loads(site.cockpit("/v1/overview"))["alerts"] if "input" in each]
@@ -269,6 +274,7 @@ class Story:
         site.pass_time("14:30", "Import the missed orders")
         self.export()
         upload(site, "orders.csv")
+        site.has_missed_webhooks = False
         self.audit.only(*TOTALS, problem("orders_unreadable"), win_backs)
         site.run(f"rfmd import orders.csv --send --exported {vendors.stamp(site.now())}Z --config rfmd.yaml")
         site.settle()

@@ -108,6 +108,18 @@ tests:
           - { labels: '{alertname="RfmdBackupOld", instance="stopped"}', value: 1 }
           - { labels: '{alertname="RfmdBackupMissing", instance="never"}', value: 1 }
 
+  # A disk that is nearly full has an alert of its own.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_health_problems{kind="backup_failed"}', values: '1x10' }
+      - { series: 'rfmd_health_problems{kind="webhooks_missed"}', values: '0x10' }
+      - { series: 'rfmd_health_problems{kind="disk_nearly_full"}', values: '1x10' }
+    promql_expr_test:
+      - expr: 'count by (kind) (ALERTS{alertname="RfmdProblem", alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{kind="backup_failed"}', value: 1 }
+
   # An instance stops responding. In the last case, the job has no targets at all.
   - interval: 1m
     input_series:

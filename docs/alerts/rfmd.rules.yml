@@ -147,6 +147,14 @@ groups:
           summary: there is no backup
           description: "{{ $labels.instance }} finds no good backup in backup.folder."
           runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdBackupMissing"
+      - alert: RfmdProblem
+        expr: rfmd_health_problems{kind=~"backup_(unreachable|unmounted|failed)|webhooks_missed|orders_not_updated"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: rfmd needs attention
+          description: "{{ $labels.instance }} reports the problem {{ $labels.kind }}."
+          runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdProblem"
       - alert: RfmdActionsPaused
         expr: rfmd_actions_paused == 1
         labels: { severity: warning }

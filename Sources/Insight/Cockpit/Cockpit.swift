@@ -63,8 +63,8 @@ package final class Cockpit: Sendable {
         package typealias EndOffsetFetcher =
             @Sendable (_ ladders: [LadderSource]) -> Result<TopicEndOffsets, TextFailure>
 
-        /// Returns the status of the daemon on this machine. The closure is nil if there is no way to get that status.
-        package var daemonReport: (@Sendable () -> DaemonReport)?
+        /// Asks the services on this machine how they are.
+        package var health: @Sendable () -> ShopHealth = { .unknown }
         /// Returns which sources have stopped, or nil if the daemon does not report that.
         package var sources: @Sendable () -> SourcesReport? = { nil }
         /// Returns the body of the /status response of the sender, `rfmd deliver`, or nil if no destination is

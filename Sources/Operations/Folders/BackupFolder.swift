@@ -4,7 +4,6 @@ import Codec
 import Glibc
 import Model
 import Settings
-import Telemetry
 import TextIO
 
 package struct BackupFolder: Sendable {
@@ -14,10 +13,14 @@ package struct BackupFolder: Sendable {
     private let keep: Int
     private let within: Int64?
     /// An empty file whose modification time is that of the last backup to a file or pipe of the operator's choice.
-    private let marker: String
+    private var marker: NoteFile { note("last-backup") }
     /// An empty file whose modification time is that of the last recount. It shows that a start without state is
     /// intended.
-    private var recountMarker: String { "\(snapshots)/.\(prefix)last-recount" }
+    private var recountMarker: NoteFile { note("last-recount") }
+    /// Holds why the last scheduled backup failed, until a backup into the folder succeeds.
+    package var failure: NoteFile { note("backup-failure") }
+    /// Holds the folder's path once it has been seen on another disk than the state.
+    var otherDisk: NoteFile { note("backup-disk") }
     private let snapshots: String
 
     private static let day = CivilTime.millisecondsPerDay
@@ -26,8 +29,9 @@ package struct BackupFolder: Sendable {
         (path, keep, within) = (settings.backup.folder, settings.backup.keep, settings.erasure?.within)
         prefix = "\(settings.kafka.group.percentEncoded)-"
         snapshots = settings.snapshots.folder.value
-        marker = "\(snapshots)/.\(prefix)last-backup"
     }
+
+    private func note(_ name: String) -> NoteFile { NoteFile("\(snapshots)/.\(prefix)\(name)") }
 
     /// Creates the folder, and returns the path for a backup. A backup with a `label` of small letters, such as an
     /// incomplete one, does not count as good and never displaces one that does.
@@ -57,22 +61,16 @@ package struct BackupFolder: Sendable {
         return status.st_mtim.milliseconds
     }
 
-    package func add(to metrics: inout MetricsText) {
-        let last = [newestTime, BackupFolder.modified(marker)].compactMap(\.self).max()
-        if path == nil && last == nil { return }
-        metrics.add("rfmd_backup_scheduled", .gauge, "1 if backup.folder is set.", path == nil ? 0 : 1)
-        metrics.add(
-            "rfmd_backup_last_success_timestamp_seconds", .gauge, "When the last good backup was made, or 0.",
-            Double(last ?? 0) / 1_000)
-    }
+    /// When the last good backup to a file or a pipe was made, in ms.
+    var timeElsewhere: Int64? { Self.modified(marker.path) }
 
     /// Records a good backup outside the folder, if this user may write to the snapshot folder.
-    package func noteBackupElsewhere() { touch(marker) }
+    package func noteBackupElsewhere() { marker.write() }
 
     package func noteRecount() throws(TextFailure) {
         if files.isEmpty { return }
         try ServiceFile.createFolder(snapshots)
-        touch(recountMarker)
+        recountMarker.write()
     }
 
     /// The newest complete backup.
@@ -84,19 +82,15 @@ package struct BackupFolder: Sendable {
     /// The newest backup, if there is no snapshot and no recount has followed it.
     package var onlyState: String? {
         if Files.names(inFolder: snapshots)?.contains(where: { $0.hasSuffix(".snapshot") }) == true { return nil }
-        return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker) ?? .min }?.path
+        return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker.path) ?? .min }?.path
     }
 
     /// Names the last recount, if the backup's state is from before it.
     package func recountUndone(by backup: BackupManifest) -> String? {
-        guard let time = Self.modified(recountMarker), backup.shards.allSatisfy({ $0.record.genesis.createdAt < time })
+        guard let time = Self.modified(recountMarker.path),
+            backup.shards.allSatisfy({ $0.record.genesis.createdAt < time })
         else { return nil }
         return "the recount of \(CivilTime.text(time)), so recount again if you still need it"
-    }
-
-    private func touch(_ marker: String) {
-        unlink(marker)
-        close(open(marker, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600))
     }
 
     /// The age in ms beyond which a copy of the state could outlast `erasure.within` if one nightly run is missed.

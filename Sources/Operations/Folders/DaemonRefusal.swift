@@ -31,6 +31,11 @@ package struct Repair: Sendable, Equatable {
     package var text: String { "To repair this, run:\n\n  \(command)\n\n\(TextTable.wrapped(cost, indent: 0))\n" }
 }
 
+extension Settings {
+    /// The data folder exists even if the first start fails, which the snapshot folder in it does not.
+    package var stateFolder: String { (data ?? snapshots.folder).value }
+}
+
 /// A text file in the data or snapshot folder that exists from a fatal error until the daemon works again, or a repair
 /// has ended. Its first three lines let the next start reuse the repair, and the rest is for the operator.
 package struct RefusalNote {
@@ -41,9 +46,7 @@ package struct RefusalNote {
     private let path: String
 
     package init(_ settings: Settings) {
-        // The data folder exists even if the first start fails, which the snapshot folder in it does not.
-        let folder = settings.data ?? settings.snapshots.folder
-        path = "\(folder.value)/.\(settings.kafka.group.percentEncoded)-last-refusal"
+        path = "\(settings.stateFolder)/.\(settings.kafka.group.percentEncoded)-last-refusal"
     }
 
     private var parts: (situation: String, repair: Repair, text: String)? {

@@ -8,11 +8,11 @@ extension ServiceFile.Service {
     /// Warns of the missing files that the newest backup holds. Any other missing file may never have existed.
     package func warnOfLostFiles(_ settings: Settings, repair: String) {
         let missing = ServiceFile.all(settings).filter { owns($0.name) && !$0.exists }
-        guard !missing.isEmpty, let backup = BackupFolder(settings).newest else { return }
-        // Most shops lack some file, such as the tokens, so the start does not wait for the backup to be read.
+        if missing.isEmpty || settings.backup.folder == nil { return }
+        // Most shops lack some file, such as the tokens, so the start does not wait for the backups' folder.
         let paths = Dictionary(missing.map { ($0.name, $0.path) }) { $1 }
         SystemThread.detached("lost-files") {
-            Self.warn(of: paths, heldBy: backup, repair: repair)
+            if let backup = BackupFolder(settings).newest { Self.warn(of: paths, heldBy: backup, repair: repair) }
         }
     }
 

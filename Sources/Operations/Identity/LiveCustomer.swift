@@ -3,6 +3,7 @@ import HTTPServer
 import Intake
 import Model
 import Queries
+import Reporting
 
 package struct LiveCustomer: Equatable {
     package enum Lookup: Equatable {

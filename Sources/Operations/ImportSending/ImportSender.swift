@@ -6,6 +6,7 @@ import Codec
 import Config
 import DeadLetters
 import Disk
+import Folders
 import Glibc
 import History
 import Import
@@ -156,6 +157,7 @@ package struct ImportSender {
             let receiver = topic == configuration.outputs.requests ? "rfmd" : "'\(topic)'"
             report("\(count.counted("event was", "events were")) sent to \(receiver): \(kinds)\n\(hint)")
             report(saveGuestSales(of: importer))
+            if orders > 0 { WebhookNotes(configuration.settings)?.outage.remove() }
             // This user need not be allowed to read the dead letters.
             if isRegistered, let advice = try? replayAdvice(importer, destination.live) { report(advice) }
             return count

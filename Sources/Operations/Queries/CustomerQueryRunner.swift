@@ -5,6 +5,7 @@ import Config
 import Glibc
 import HTTPServer
 import History
+import Intake
 import Model
 import Reporting
 import Telemetry
@@ -96,13 +97,17 @@ package final class CustomerQueryRunner {
         for caveat in caveats { printError(caveat + "\n") }
         guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text
         else { return }
-        let unavailable = Caveats.sentence(unavailableShards: status.ranges(of: #""state":"away""#).count)
+        Document.reading(Array(status.utf8), printWarnings(status:))
+    }
+
+    private func printWarnings(status: Node) {
+        let away = status.elements("shards").count { $0.string("state") == "away" }
+        let unavailable = Caveats.sentence(unavailableShards: away)
         if let unavailable, !caveats.contains(unavailable) { printError(unavailable + "\n") }
-        if let known = status.firstMatch(of: /"orders_known_until":"([^"]*)","orders_are_stale":true/) {
-            printError("the results lack the orders after \(known.1), because no later file has been imported\n")
+        if status.member("orders_are_stale")?.asText == "true", let known = status.string("orders_known_until") {
+            printError("the results lack the orders after \(known), because no later file has been imported\n")
         }
-        guard let seconds = status.firstMatch(of: /"behind_seconds":([0-9]+)/).flatMap({ Int64($0.1) }), seconds > 10
-        else { return }
+        guard let seconds = status.member("behind_seconds")?.measurement.map(Int64.init), seconds > 10 else { return }
         printError(
             "results are as of \(CivilTime.text(TrustedClock.systemClocks().real - seconds * 1_000)): there has been no update from the daemon since then\n"
         )

@@ -1,5 +1,5 @@
 // Evaluates alerts on a dedicated thread, and publishes an event when one is raised or resolved. An alert reports an
-// unusual change in the shop's metrics, which is checked once an hour, or a source that has stopped, which is checked
+// unusual change in the shop's metrics, which is checked once an hour, or a problem in its health, which is checked
 // once a minute. This runs in the cockpit (rfmd's web UI and query server). Each event is stored in an outbox before it
 // is produced, so it can be resent unchanged after a crash or an outage.
 import Cockpit
@@ -27,8 +27,8 @@ final class AlertPublisher: Sendable {
     /// The delays in ms: `interval` between evaluations, `dataWait` while the data is incomplete, and `failureWait`
     /// after a failure.
     private static let (interval, dataWait, failureWait): (Int64, Int64, Int64) = (3_600_000, 2_000, 15_000)
-    /// The time between two looks at the sources, in ms.
-    private static let sourceInterval: Int64 = 60_000
+    /// The time between two looks at the health, in ms.
+    private static let healthInterval: Int64 = 60_000
 
     private struct Progress {
         /// The CloudEvents source. It is nil until a broker has reported the cluster's id.
@@ -36,6 +36,8 @@ final class AlertPublisher: Sendable {
         var hasCheckedTopic = false
         /// When the next evaluation is due, in ms on the monotonic clock.
         var dueAt = TrustedClock.monotonic()
+        /// The latest look at the health, and its time on the same clock.
+        var look: (health: ShopHealth, at: Int64)?
     }
 
     /// Starts the thread. `hasLoadedFits` returns true once the published fits (fitted churn models) have been read.
@@ -67,7 +69,7 @@ final class AlertPublisher: Sendable {
                     id: "alerts \(problem)")
             }
             let now = TrustedClock.monotonic()
-            let dueAt = min(progress.dueAt, now + AlertPublisher.sourceInterval)
+            let dueAt = min(progress.dueAt, now + AlertPublisher.healthInterval)
             let wakeAt = problem == nil ? max(dueAt, now + AlertPublisher.dataWait) : now + AlertPublisher.failureWait
             while thread.shouldRun && TrustedClock.monotonic() < wakeAt { sleep(1) }
         }
@@ -87,6 +89,7 @@ final class AlertPublisher: Sendable {
                 return decision
             }
             _ = try decide(cockpit.sourceReadings())
+            try decideProblems(&progress, store, source: source)
             var historyProblem: String?
             var readings: AlertReadings?
             if TrustedClock.monotonic() >= progress.dueAt {
@@ -116,6 +119,17 @@ final class AlertPublisher: Sendable {
             let advice = "; move the file aside, and any alerts that still apply will be raised again"
             return "\(path): \(failure.text)\(failure.isCorrupt ? advice : "")"
         } catch { return "\(topic): \(failureText(error))" }
+    }
+
+    private func decideProblems(_ progress: inout Progress, _ store: AlertStore, source: String) throws {
+        let now = TrustedClock.monotonic()
+        if let look = progress.look, now - look.at < AlertPublisher.healthInterval { return }
+        let health = cockpit.health()
+        guard let earlier = exchange(&progress.look, with: (health, now))?.health else { return }
+        let decision = AlertDecision(
+            open: try store.openAlerts(), health, earlier: earlier, source: source,
+            now: TrustedClock.systemClocks().real)
+        if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
     }
 
     private func fetchSource() throws(TransportFailure) -> String {

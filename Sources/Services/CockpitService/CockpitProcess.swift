@@ -38,16 +38,12 @@ package struct CockpitProcess {
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
         if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
         if configuration.settings.data == nil { ProcessSetup.keepFreedMemory() }
-        let monitor = DaemonMonitor(configuration.settings)
         let pathAdvice =
             ProcessSetup.isSystemdService || configuration.settings.data != nil
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configuration.settings.file)
-        let sender = SenderMonitor(configuration)
         let service: CockpitService
         do throws(TextFailure) {
-            service = try CockpitService(
-                configuration, monitor, logger, commands: commands,
-                senderStatus: { sender.fetch() })
+            service = try CockpitService(configuration, host.board, logger, commands: commands)
         } catch {
             defer { pathAdvice.map(printError) }
             return fail(error.text)
@@ -59,14 +55,9 @@ package struct CockpitProcess {
         let linkDueAt = TrustedClock.monotonic() + 5_000
         var nextNotifyAt: Int64 = 0
         var watcher = answersReloads ? nil : ConfigurationWatcher(configuration)
-        let apply = { (changed: Configuration) in
-            service.apply(changed)
-            sender.apply(changed)
-            monitor.apply(changed.settings)
-        }
         if answersReloads {
             host.onReload = { request in
-                if case .success(let accepted)? = request.offer?.file { apply(accepted) }
+                if case .success(let accepted)? = request.offer?.file { service.apply(accepted) }
                 request.respond(ReloadResponse.applied)
             }
         }
@@ -79,7 +70,7 @@ package struct CockpitProcess {
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000
-            if let changed = watcher?.change() { apply(changed) }
+            if let changed = watcher?.change() { service.apply(changed) }
             notifier.watchdog()
             notifier.status(service.statusLine)
         }

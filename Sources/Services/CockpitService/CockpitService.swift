@@ -23,7 +23,7 @@ package final class CockpitService {
     private let shards = FollowedShards()
     private var stores: CockpitStores
     private let cockpit: Cockpit
-    private let monitor: DaemonMonitor
+    private let monitor: ShopMonitor
     private let sources: SourcesFeed
     /// The HTTP listeners, or nil if a `PageServer` serves the cockpit.
     private let listeners: CockpitListeners?
@@ -50,18 +50,18 @@ package final class CockpitService {
     /// Starts serving requests immediately, before the followers have started. If `page` is given, requests are served
     /// through it instead of on the configured address and socket.
     package init(
-        _ configuration: Configuration, _ monitor: DaemonMonitor, _ logger: Logger, source: DataSource = .daemon,
-        commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil,
-        senderStatus: Cockpit.Options.SenderStatusFetcher? = nil
+        _ configuration: Configuration, _ board: StatusBoard, _ logger: Logger, source: DataSource = .daemon,
+        commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
-        (self.monitor, self.logger) = (monitor, logger)
+        self.logger = logger
+        monitor = ShopMonitor(board, configuration.settings)
         stores = try CockpitStores(settings, configuration.campaigns, logger)
         var options = Cockpit.Options(configuration)
         options.source = source
         options.commands = commands
-        options.daemonReport = { monitor.report }
-        options.senderStatus = senderStatus
+        options.health = { [monitor] in monitor.health }
+        options.senderStatus = { [monitor] in monitor.destinations }
         let fits = fits
         let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
         sources = SourcesFeed(configuration, client)
@@ -149,6 +149,7 @@ package final class CockpitService {
     func apply(_ configuration: Configuration) {
         startAlerts(configuration)
         sources.apply(configuration)
+        monitor.apply(configuration.settings)
         uploads?.accepted.withLock { $0 = configuration.settings.files }
         if editor == nil { stores.campaigns?.apply(configuration.campaigns) }
         let live = LiveConfiguration(configuration)

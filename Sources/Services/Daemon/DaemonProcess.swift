@@ -29,8 +29,7 @@ package final class DaemonProcess {
     private let reload: Reload
     private let repairSearch: RepairSearch
     private let onReady: () -> Void
-    /// Under `rfmd serve`, /readyz also reports the other services.
-    package var otherChecks: @Sendable () -> [HealthCheck] = { [] }
+    package var otherServices: HealthEndpoints.OtherServices = { ([], []) }
     private var isSecondDaemon = false
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
@@ -72,8 +71,11 @@ package final class DaemonProcess {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
             let folderLock = try claimDataFolder()
             defer { withExtendedLifetime(folderLock) {} }
+            ProcessMetrics.recordStart()
             let health = HealthEndpoints(
-                stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration, otherChecks: otherChecks)
+                stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration,
+                otherServices: otherServices)
+            host.board.post(.daemon) { health.status }
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }
             if !client.isEmbedded { ProcessSetup.keepFreedMemory() }
@@ -165,7 +167,6 @@ package final class DaemonProcess {
 
     private func listen(_ health: HealthEndpoints) throws(Stop) -> HTTPServer? {
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
-        ProcessMetrics.recordStart()
         do throws(HTTPFailure) {
             let server = try HTTPServer(at: address) { health.respond($0) }
             logger.notice(

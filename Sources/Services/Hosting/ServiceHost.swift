@@ -11,6 +11,7 @@ package let restMilliseconds = 500
 package protocol ServiceHost: AnyObject {
     var logger: Logger { get }
     var notifier: ServiceNotifier { get }
+    var board: StatusBoard { get }
     /// `wait` calls this for each request to reload the configuration.
     var onReload: (ReloadRequest) -> Void { get set }
     /// Returns true if a request to stop arrives within the timeout.
@@ -22,6 +23,7 @@ package protocol ServiceHost: AnyObject {
 package final class ProcessHost: ServiceHost {
     package let logger: Logger
     package let notifier = ServiceNotifier()
+    package let board = StatusBoard(hasAllServices: false)
     package var onReload: (ReloadRequest) -> Void = { _ in }
     private var signals: StopSignals?
 

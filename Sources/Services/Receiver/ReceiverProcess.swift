@@ -3,6 +3,7 @@
 import Config
 import Disk
 import Feed
+import Folders
 import Glibc
 import HTTPServer
 import Hosting
@@ -21,7 +22,7 @@ package final class ReceiverProcess {
     private let host: any ServiceHost
     private var logger: Logger { host.logger }
     private var notifier: ServiceNotifier { host.notifier }
-    private let status = ReceiverStatus()
+    private let status: ReceiverStatus
     private var routes: [ReceiveRoute] = [] { didSet { status.use(routes) } }
     private var producer: (any ConfirmingSink)?
     /// If there is a spool, the producer writes to it, and `SpoolForwarder` writes to Kafka.
@@ -34,6 +35,7 @@ package final class ReceiverProcess {
 
     package init(_ configuration: Configuration, on host: any ServiceHost) {
         (startedWith, self.host) = (configuration, host)
+        status = ReceiverStatus(WebhookNotes(configuration.settings))
     }
 
     package func run() throws(SettingsProblems) -> Int32 {
@@ -78,6 +80,7 @@ package final class ReceiverProcess {
         let server = try listen(settings.listen) {
             try PolledHTTPServer(at: $0, maxBufferedBytes: maxBufferedBytes, onLimit: record, handler: handle)
         }
+        host.board.post(.receiver) { [status] in status.report }
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(
@@ -104,6 +107,7 @@ package final class ReceiverProcess {
             }
             timeout = server.poll(at: now)
         }
+        status.watch.note(isAvailable: status.problem == nil, now: TrustedClock.systemClocks().real)
         withExtendedLifetime(monitor) {}
     }
 
@@ -141,6 +145,7 @@ package final class ReceiverProcess {
                 }
                 if problem == nil && !wasReady { logger.notice(.ready, "the receiver is ready", readyFields) }
                 wasReady = problem == nil
+                status.watch.note(isAvailable: wasReady, now: TrustedClock.systemClocks().real)
             }
             // A spool is ready at once, whereas asking an absent broker takes a while.
             if hasSpool { logReadiness() }
@@ -177,13 +182,15 @@ package final class ReceiverProcess {
             status.count(outcome, at: code == 503 ? "" : route.path, topic: route.topic)
         }
         guard request.method == "POST" else { return respond(405, "wrong_method") }
-        switch route.verify(headers: request.headers, body: request.body, now: TrustedClock.systemClocks().real) {
+        let now = TrustedClock.systemClocks().real
+        switch route.verify(headers: request.headers, body: request.body, now: now) {
         case .ping: respond(200, "ping")
         case .refused(let refusal):
             logRefusal(refusal.advice, at: route.path)
             respond(refusal.status, refusal.rawValue)
         case .records(let records):
             guard let producer, !isStopping else { return respond(503, "unavailable") }
+            status.watch.noteWebhook(at: route, headers: request.headers, now: now)
             store(records, of: route, with: producer) { [self] in
                 guard let failure = $0 else { return respond(200, "stored") }
                 logUnconfirmed(failure.text)

@@ -1,8 +1,10 @@
 // The counters and the readiness of `rfmd receive`. The metric names are a public interface, listed in docs/metrics.md.
+import Folders
 import HTTPServer
 import Hosting
 import LocalLog
 import Model
+import Reporting
 import Synchronization
 import Telemetry
 import Threads
@@ -31,10 +33,14 @@ final class ReceiverStatus: Sendable {
     }
 
     let state = Mutex(State())
+    let watch: WebhookWatch
     private var spool: Spool? { state.withLock { $0.spool } }
+
+    init(_ notes: WebhookNotes? = nil) { watch = WebhookWatch(notes) }
 
     /// Starts each new counter at zero, so that Prometheus sees its first increase.
     func use(_ routes: [ReceiveRoute]) {
+        watch.use(routes)
         let refusals = ["wrong_method"] + ReceiveRoute.Refusal.allCases.map(\.rawValue)
         state.withLock { state in
             for route in routes {
@@ -98,6 +104,7 @@ final class ReceiverStatus: Sendable {
         metrics.add(
             "rfmd_receive_last_stored_timestamp_seconds", .gauge, "The latest stored webhook.", seconds(state.storedAt))
         metrics.add("rfmd_receive_ready", .gauge, "1 while webhooks can be stored.", problem == nil ? 1 : 0)
+        report.problems.add(to: &metrics)
         if let spool = state.spool {
             let lengths = (try? spool.lengths()) ?? [:]
             func records(rejected: Bool) -> Samples {
@@ -131,22 +138,35 @@ final class ReceiverStatus: Sendable {
         return (lines.sorted() + [topicProblem].compactMap { $0 }).map { "[!]spool: \($0)\n" }.joined()
     }
 
-    /// One line for each unknown path of the last day. `rfmd status` shows them.
-    private var unknownPaths: String {
+    /// One sentence for each unknown path of the last day.
+    private var unknownPaths: [String] {
         let since = TrustedClock.systemClocks().real - CivilTime.millisecondsPerDay
         return state.withLock { $0.unknownPaths }.filter { $0.value.time > since }.map { reason, latest in
-            "[!]webhook: \(latest.path) was refused at \(CivilTime.text(latest.time)), because \(reason)\n"
-        }.sorted().joined()
+            "\(latest.path) was refused at \(CivilTime.text(latest.time)), because \(reason)"
+        }.sorted()
+    }
+
+    var report: ServiceStatus {
+        var report = ServiceStatus(problems: watch.problems(now: TrustedClock.systemClocks().real))
+        report.unknownPaths = unknownPaths
+        for (topic, counts) in state.withLock(\.refusals) {
+            for (reason, count) in counts.sorted(by: <) where count > 0 {
+                report.refusals.append(.init(topic: topic, reason: reason, count: Int64(count)))
+            }
+        }
+        return report
     }
 
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
+        case "/health": return report.response
         case "/readyz":
             let store = state.withLock { $0.spool != nil ? "spool" : $0.isEmbedded ? "log" : "kafka" }
-            let notes = backlog + (request.parameters["verbose"] == nil ? "" : unknownPaths)
+            let paths = request.parameters["verbose"] == nil ? [] : unknownPaths
+            let notes = backlog + paths.map { "[!]webhook: \($0)\n" }.joined()
             return HealthCheck.response([HealthCheck(store, problem)], request, notes: notes)
-        default: return HTTPResponse(404, "not found: the endpoints are /metrics and /readyz\n")
+        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /health and /readyz\n")
         }
     }
 }

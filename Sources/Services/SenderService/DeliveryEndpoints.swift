@@ -4,6 +4,7 @@ import Delivery
 import HTTPServer
 import Hosting
 import Processes
+import Reporting
 import Telemetry
 
 struct DeliveryEndpoints {
@@ -15,6 +16,7 @@ struct DeliveryEndpoints {
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
+        case "/health": return ServiceStatus(problems: problems).response
         case "/status":
             return HTTPResponse(
                 200, DestinationStatus.json(statuses, orphans: orphans) + "\n", type: "application/json")
@@ -23,8 +25,20 @@ struct DeliveryEndpoints {
                 "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched yet")
             return HealthCheck.response(
                 [offsets] + statuses.map { HealthCheck("destination \($0.name)", $0.problem) }, request)
-        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /readyz and /status\n")
+        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /health, /readyz and /status\n")
         }
+    }
+
+    var problems: [HealthProblem] {
+        let remedy = "'rfmd deliver status' says why, and what to do"
+        let paused = statuses.filter { $0.problem != nil }.map {
+            HealthProblem(.destinationPaused, "the destination '\($0.name)' is \($0.state)", remedy: remedy)
+        }
+        let orphaned = orphans.map {
+            let text = "messages wait for the destination '\($0.destination)', which is no longer configured"
+            return HealthProblem(.messagesOrphaned, text, remedy: "run 'rfmd deliver move' or 'rfmd deliver discard'")
+        }
+        return paused + orphaned
     }
 
     var metrics: String {
@@ -102,6 +116,7 @@ struct DeliveryEndpoints {
                     (labels: [("destination", orphan.destination)], value: Double($0.lowerBound / 1_000))
                 }
             })
+        problems.add(to: &metrics)
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text
     }

@@ -8,6 +8,7 @@ import HTTPServer
 import Hosting
 import Intake
 import Model
+import Reporting
 import SQLite
 import Settings
 import Synchronization
@@ -264,7 +265,15 @@ package final class DeliveryService: Sendable {
         QueueFolder.orphans(in: folder, configured: slots.withLock { $0 }.filter { !$0.isRemoved }.map(\.name))
     }
 
-    package var statusJSON: String { DestinationStatus.json(statuses, orphans: orphans) }
+    var statusJSON: String { DestinationStatus.json(statuses, orphans: orphans) }
+
+    var endpoints: DeliveryEndpoints {
+        DeliveryEndpoints(statuses: statuses, hasStartingOffsets: hasStartingOffsets, orphans: orphans)
+    }
+
+    package func post(on board: StatusBoard) {
+        board.post(.sender, destinations: { self.statusJSON }, status: { .init(problems: self.endpoints.problems) })
+    }
 
     /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
     /// the brokers.

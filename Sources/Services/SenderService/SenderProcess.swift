@@ -40,15 +40,12 @@ package final class SenderProcess {
         self.service = service
         let server: HTTPServer
         do throws(HTTPFailure) {
-            server = try HTTPServer(at: address) {
-                DeliveryEndpoints(
-                    statuses: service.statuses, hasStartingOffsets: service.hasStartingOffsets, orphans: service.orphans
-                ).respond($0)
-            }
+            server = try HTTPServer(at: address) { service.endpoints.respond($0) }
         } catch {
             service.stop()
             return fail("deliver.listen: cannot listen on \(settings.listen.value): \(error.text)")
         }
+        service.post(on: host.board)
         serve(service, at: server.address)
         notifier.stopping()
         service.stop()

@@ -4,6 +4,7 @@ import Config
 import Daemon
 import Hosting
 import Processes
+import Reporting
 import Synchronization
 import Telemetry
 import Threads
@@ -15,6 +16,10 @@ struct HostedServices: Sendable {
 
     var failures: [String] {
         all.compactMap { service in service.problem.map { "the \(service.name) is not running: \($0)" } }
+    }
+
+    var problems: [HealthProblem] {
+        failures.map { HealthProblem(.serviceStopped, $0, remedy: "fix the cause, and run 'rfmd reload'") }
     }
 }
 
@@ -45,13 +50,16 @@ final class HostedService: Sendable {
 
     let name: ServiceName
     private let logger: Logger
+    fileprivate let board: StatusBoard
     fileprivate let state = Mutex(State())
     fileprivate let wakeup = Wakeup()
 
     /// The wait before a restart doubles with each failure, in ms.
     private static let retryDelays: ClosedRange<Int64> = 5_000...300_000
 
-    init(_ name: ServiceName, _ logger: Logger) { (self.name, self.logger) = (name, logger) }
+    init(_ name: ServiceName, _ logger: Logger, _ board: StatusBoard) {
+        (self.name, self.logger, self.board) = (name, logger, board)
+    }
 
     var phase: Phase { state.withLock(\.phase) }
     var isRunning: Bool { state.withLock(\.isRunning) }
@@ -75,6 +83,7 @@ final class HostedService: Sendable {
 
     private func end(with code: Int32) {
         logger.flush()
+        board.withdraw(name)
         state.withLock { state in
             state.phase = code == ExitCode.success ? .off : .failed(reason: state.status)
             if code != ExitCode.success {
@@ -126,6 +135,8 @@ private final class ThreadHost: ServiceHost {
     let notifier: ServiceNotifier
     var onReload: (ReloadRequest) -> Void = { _ in }
     private let service: HostedService
+
+    var board: StatusBoard { service.board }
 
     init(_ service: HostedService, _ logger: Logger) {
         (self.service, self.logger) = (service, logger)

@@ -25,7 +25,8 @@ final class NightlyJobs: Sendable {
         var notBefore: [Job: Int64] = [:]
         /// When each job last succeeded in this process, in wall-clock ms.
         var succeededAt: [Job: Int64] = [:]
-        var child: ChildProcess?
+        var children: [Job: ChildProcess] = [:]
+        var backups: BackupWatch?
     }
 
     private let logger: Logger
@@ -45,15 +46,20 @@ final class NightlyJobs: Sendable {
         state.withLock { for job in Job.allCases { $0.notBefore[job] = time } }
     }
 
-    /// Starts a job if one is due and none is running. A backup does not need the daemon, and deletes expired ones.
+    /// Starts a job if one is due. A backup does not need the daemon, and deletes expired ones.
     func poll(_ configuration: Configuration, isDaemonReady: Bool) {
         let settings = configuration.settings
         let mayNeedFit = configuration.rules.needsFit || settings.cockpit.allowsEditing
         let jobs: [Job] = (settings.backup.folder == nil ? [] : [.backup]) + (isDaemonReady && mayNeedFit ? [.fit] : [])
         state.withLock { state in
-            for job in jobs where state.child == nil && TrustedClock.monotonic() >= state.notBefore[job] ?? .max {
+            let now = TrustedClock.monotonic()
+            for job in jobs where state.children[job] == nil && now >= state.notBefore[job] ?? .max {
+                // One job waits for the other for an hour at most, because a backup may hang on a network share.
+                if state.children.keys.contains(where: { now < state.notBefore[$0] ?? .max }) { continue }
                 if job == .backup && state.succeededAt[job] == nil {
-                    state.succeededAt[job] = BackupFolder(settings).newestTime ?? .min
+                    if state.backups?.folder.path != settings.backup.folder { state.backups = BackupWatch(settings) }
+                    guard let findings = state.backups?.status().findings else { continue }
+                    state.succeededAt[job] = findings.newestInFolder ?? .min
                 }
                 let dueAt = Self.latestTime(atHour: job.hour, notAfter: clock.now(), in: configuration.version.zone)
                 if state.succeededAt[job] ?? .min < dueAt { start(job, settings, &state) }
@@ -75,26 +81,29 @@ final class NightlyJobs: Sendable {
         do throws(TextFailure) {
             child = try ChildProcess(
                 [job.rawValue, "--scheduled", "--config", settings.file], input: settings.files.encoded)
-        } catch { return logFailure(of: job, error.text) }
+        } catch { return report(failureOf: job, error.text, settings) }
         child.lowerPriority()
-        state.child = child
+        state.children[job] = child
         SystemThread.detached("nightly-job") { [self] in
             let (hasSucceeded, output) = child.waitForExit(patience: Self.patienceSeconds)
             let isStopping = self.state.withLock { state in
                 if hasSucceeded { state.succeededAt[job] = startedAt }
-                state.child = nil
+                state.children[job] = nil
                 return state.notBefore.isEmpty
             }
             if hasSucceeded {
                 let result = String(output.split(separator: "\n").last ?? "")
                 logger.notice(.jobDone, "a nightly job is done", [("job", job.rawValue), ("result", result)])
             } else if !isStopping {
-                logFailure(of: job, output)
+                report(failureOf: job, output, settings)
             }
         }
     }
 
-    private func logFailure(of job: Job, _ reason: String) {
+    private func report(failureOf job: Job, _ reason: String, _ settings: Settings) {
+        // The command leaves its own reason, unless it has crashed or never started.
+        let note = BackupFolder(settings).failure
+        if job == .backup && note.text == nil { note.write("the log has the reason under job_failed") }
         let fields = [("job", job.rawValue), ("reason", reason)]
         logger.log(.error, .jobFailed, "a nightly job failed: trying again in an hour", fields, id: job.rawValue)
     }
@@ -103,7 +112,7 @@ final class NightlyJobs: Sendable {
     func stop() {
         state.withLock { state in
             state.notBefore = [:]
-            state.child?.terminate()
+            for child in state.children.values { child.terminate() }
         }
     }
 }

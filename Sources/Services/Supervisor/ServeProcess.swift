@@ -9,6 +9,7 @@ import Hosting
 import LocalLog
 import Processes
 import Receiver
+import Reporting
 import SenderService
 import Settings
 import Telemetry
@@ -32,6 +33,7 @@ package final class ServeProcess {
 
     private let hooks: Hooks
     private let host: ProcessHost
+    private let board = StatusBoard(hasAllServices: true)
     private let (daemon, cockpit, sender, receiver): (HostedService, HostedService, HostedService, HostedService)
     private let services: HostedServices
     private let jobs: NightlyJobs
@@ -55,8 +57,9 @@ package final class ServeProcess {
         let routine = configuration.settings.data == nil ? [] : LogCode.clusterRoutine
         let (logger, quietLogger) = (Logger(demoting: routine), Logger(demoting: routine.union(LogCode.saidByDaemon)))
         host = ProcessHost(logger)
-        (daemon, cockpit) = (HostedService(.daemon, logger), HostedService(.cockpit, quietLogger))
-        (sender, receiver) = (HostedService(.sender, quietLogger), HostedService(.receiver, quietLogger))
+        (daemon, cockpit) = (HostedService(.daemon, logger, board), HostedService(.cockpit, quietLogger, board))
+        sender = HostedService(.sender, quietLogger, board)
+        receiver = HostedService(.receiver, quietLogger, board)
         services = HostedServices(daemon: daemon, cockpit: cockpit, sender: sender, receiver: receiver)
         accepted = AcceptedConfiguration(configuration, services, logger)
         jobs = NightlyJobs(logger)
@@ -109,11 +112,11 @@ package final class ServeProcess {
         guard daemon.isDueToStart else { return standInForDaemon() }
         standIn = nil
         let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
-        startIfDue(daemon) { [hooks, daemon] configuration, host in
+        startIfDue(daemon) { [hooks, daemon, services] configuration, host in
             let process = DaemonProcess(
                 configuration, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
-            process.otherChecks = { ServeProcess.checks(of: others) }
+            process.otherServices = { (ServeProcess.checks(of: others), services.problems) }
             process.restartForNewInputs(with: daemon.restart)
             return process.run()
         }
@@ -165,11 +168,18 @@ package final class ServeProcess {
     }
 
     private func standInForDaemon() {
-        guard standIn == nil, daemon.problem != nil, let listen = configuration.settings.listen,
-            let address = ListenAddress(listen.value)
+        guard daemon.problem != nil else { return }
+        let status: @Sendable () -> ServiceStatus = { [services] in
+            var status = ServiceStatus(problems: services.problems)
+            status.daemon.failedChecks = ServeProcess.checks(of: services.all).compactMap(\.failure)
+            return status
+        }
+        board.post(.daemon, status: status)
+        guard standIn == nil, let listen = configuration.settings.listen, let address = ListenAddress(listen.value)
         else { return }
         // This fails if the address is the very reason why the daemon has.
         standIn = try? HTTPServer(at: address) { [services] request in
+            if request.path == "/health" { return status().response }
             let isLiveness = ["/livez", "/-/healthy"].contains(request.path)
             return HealthCheck.response(isLiveness ? [] : ServeProcess.checks(of: services.all), request)
         }

@@ -1,14 +1,12 @@
 // `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`.
 import Backup
 import Config
-import Folders
 import Glibc
 import Options
 import Repairs
 import Settings
 import SnapshotStore
 import TextIO
-import Threads
 
 enum BackupCommand {
     static func run(_ invocation: Invocation) throws {
@@ -32,21 +30,15 @@ enum BackupCommand {
             saved = try BackupSaving.save(configuration, to: file, fromSnapshotsIn: snapshots)
         } else {
             try invocation.requireConfigurationFile()
-            let settings = try Configuration.load(invocation.configPath, usesTopics: false).settings
-            let (folder, now) = (BackupFolder(settings), TrustedClock().now())
-            // The daemon deletes these too, but it may not have run since the snapshots were set aside.
-            for warning in SnapshotFolders(settings).deleteExpired(now: now) { printError("rfmd backup: \(warning)\n") }
-            if folder.path == nil {
+            configuration = try Configuration.load(invocation.configPath, usesTopics: false)
+            let result = try BackupSaving.saveAndRotate(
+                configuration.settings, isScheduled: isScheduled, load: { try invocation.configuration() },
+                warn: { printError("rfmd backup: \($0)\n") })
+            guard let result else {
                 if isScheduled { return }
                 throw invocation.usageError("name a FILE, or set backup.folder in the configuration")
             }
-            // Expired backups hold erased people, so they must go even if no new one can be made.
-            for warning in folder.rotate(now: now) + [folder.scheduleWarning].compactMap(\.self) {
-                printError("rfmd backup: \(warning)\n")
-            }
-            configuration = try invocation.configuration()
-            saved = try BackupSaving.save(configuration, isLenient: BackupSaving.hasLostJournal(configuration))
-            problems = folder.rotate(now: now)
+            (saved, problems) = result
         }
         let summary = BackupVerification.summary(saved.manifest, isEmbedded: configuration.settings.data != nil)
         if StreamFile.isStream(saved.path) {

@@ -5,6 +5,7 @@ import Codec
 import Intake
 import Model
 import Queries
+import Reporting
 import TextIO
 
 package struct CampaignText {

@@ -9,6 +9,7 @@ import Hosting
 import Intake
 import Model
 import Options
+import Reporting
 import SQLite
 import SenderService
 import Settings
@@ -119,11 +120,7 @@ extension Configuration {
     /// Calls `read` with the JSON of the running sender's /status, unless it does not respond.
     func readSenderStatus(_ read: (Node) -> Void) {
         let text = try? ListenAddress(settings.deliver.listen.value)?.fetch("/status", timeoutMilliseconds: 5_000)
-        let document = Document()
-        Array((text ?? "").utf8).withUnsafeBytes { json in
-            if !json.isEmpty, let status = document.read(json) { read(status) }
-        }
-        withExtendedLifetime(document) {}
+        Document.reading(Array((text ?? "").utf8), read)
     }
 }
 

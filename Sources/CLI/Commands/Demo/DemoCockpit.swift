@@ -7,7 +7,7 @@ import Config
 import Daemon
 import Demo
 import Glibc
-import HTTPServer
+import Hosting
 import Model
 import Rules
 import SenderService
@@ -34,18 +34,13 @@ struct DemoCockpit {
     {
         let health = HealthEndpoints(stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration)
         health.attach(daemon)
-        let monitor = DaemonMonitor(at: "the demo") { path in
-            let parts = path.split(separator: "?")
-            let request = HTTPRequest(String(parts[0]), parts.count > 1 ? [String(parts[1]): ""] : [:])
-            guard case .whole(let bytes) = health.respond(request).body else { return "" }
-            return String(decoding: bytes, as: UTF8.self)
-        }
+        let board = StatusBoard(hasAllServices: true)
+        board.post(.daemon) { health.status }
         let logger = Logger(minimum: .error)
         let sender = try DeliveryService(configuration, logger)
+        sender.post(on: board)
         do throws(TextFailure) {
-            service = try CockpitService(
-                configuration, monitor, logger, source: .demo, page: page.serve,
-                senderStatus: { .success(sender.statusJSON) })
+            service = try CockpitService(configuration, board, logger, source: .demo, page: page.serve)
         } catch {
             sender.stop()
             throw error

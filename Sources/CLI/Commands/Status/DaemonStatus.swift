@@ -1,5 +1,5 @@
-// Formats the output of `rfmd status` and `rfmd top`, as text or JSON, from a running daemon's /metrics and /readyz
-// responses.
+// Formats the output of `rfmd status` and `rfmd top`, as text or JSON, from a running daemon's /metrics, /readyz
+// and /health.
 //
 // The output uses three rfmd terms. A shard is the customer state of one partition. The intake is the stage that maps
 // source records and repartitions them by customer. A fit is a trained churn model plus population statistics.
@@ -21,10 +21,8 @@ struct DaemonStatus {
     /// The time of the scrape, in seconds on the monotonic clock.
     var scrapedAt: Double
     var scraped: ScrapedMetrics
-    /// The metrics of the receiver, if it runs on this machine.
-    var receiver: ScrapedMetrics?
-    /// The receiver's response to /readyz?verbose, which lists the webhooks to unknown paths.
-    var receiverReadiness = ""
+    /// A daemon that has not been restarted since an upgrade from 0.5.0 has no /health, but the other two.
+    var health = ShopHealth.unknown
     /// The failed /readyz checks, which explain why records are not being processed. The list is empty if the daemon is
     /// ready.
     var failedChecks: [String]
@@ -56,17 +54,9 @@ struct DaemonStatus {
     /// Whether the brokers respond, but do not know a topic that the daemon reads. The words are librdkafka's.
     var lacksTopic: Bool { failedChecks.contains { $0.contains("Unknown topic or partition") } }
 
-    private var sources: SourcesReport? { SourcesReport(daemon: scraped, receiver: receiver) }
-
     /// These do not keep the daemon from being ready.
     private var otherProblems: [String] {
-        var problems = sources?.flows.compactMap { flow in flow.complaint.map { "\($0): \(flow.remedy)" } } ?? []
-        if let free = scraped["log_free_disk_bytes"], free < 1_073_741_824 {
-            problems.append(
-                "only \(DaemonStatus.formatBytes(free)) is free on the disk: free some space before webhooks are refused"
-            )
-        }
-        return problems
+        health.problems.filter { !$0.kind.failsReadiness }.map { "\($0.text): \($0.remedy)" }
     }
 
     // MARK: Terminal output
@@ -85,12 +75,6 @@ struct DaemonStatus {
             scraped.process("start_time_seconds").map { ", up \(DaemonStatus.formatDuration(nowSeconds - $0))" } ?? ""
         var lines = ["rfmd \(scraped.version) at \(address)\(up)", state]
         lines += otherProblems.map { "problem: \($0)" }
-        if scraped["config_last_reload_successful"] == 0 {
-            lines.append("the last reload was rejected and the previous configuration is still active; see the log")
-        }
-        if scraped["edits_unusable"] ?? 0 > 0 {
-            lines.append("some of the cockpit's edits are left out; see 'rfmd edits'")
-        }
         lines.append("")
         lines += TextTable.lines(summary(since: previous))
         let shards = isEmbedded ? [] : shardRows(limit: rows)
@@ -165,13 +149,12 @@ struct DaemonStatus {
             rows.append(["overridden", "\(counted("edits_overridden", "edit")); \(OverrideChanges.advice)"])
         }
         if scraped["fit_missing"] != nil { rows += fitRows }
-        if scraped["actions_paused"] == 1 { rows.append(["actions", "paused: \(ActionPause.remedy)"]) }
         if let known = scraped.all("orders_known_until_timestamp_seconds").map(\.value).min() {
             let (time, age) = (CivilTime.text(Int64(known * 1_000)), DaemonStatus.formatDuration(nowSeconds - known))
             rows.append(["orders", "known until \(time), \(age) ago; tiers and warnings wait for the next file"])
         }
-        rows += sources.map(sourceRows) ?? []
-        rows += receiverReadiness.matches(of: /\[!\]webhook: (.*)/).map { ["webhook", String($0.1)] }
+        rows += health.sources.map(sourceRows) ?? []
+        rows += health.unknownPaths.map { ["webhook", $0] }
         if let runsHere = scraped["intake_here"] {
             let intakeSummary =
                 "lag \(lag("intake_lag_records", "intake_lag_seconds")); \(counted("intake_records_total", "record")): "
@@ -210,9 +193,9 @@ struct DaemonStatus {
             if topic == ShopSetup.input && deliveries.isEmpty && refusals.isEmpty { continue }
             let summary = deliveries.isEmpty ? "no live order yet" : deliveries.joined(separator: ", ")
             rows.append(["source", "\(topic): \(summary)"])
-            for (_, reason, count) in refusals {
-                let explanation = ReceiveRoute.Refusal(rawValue: reason)?.advice ?? reason
-                rows.append(["", "refused \(count): \(explanation)"])
+            for refusal in refusals {
+                let explanation = ReceiveRoute.Refusal(rawValue: refusal.reason)?.advice ?? refusal.reason
+                rows.append(["", "refused \(refusal.count): \(explanation)"])
             }
         }
         return rows

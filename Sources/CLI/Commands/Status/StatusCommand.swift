@@ -93,10 +93,7 @@ struct StatusCommand {
             var status = DaemonStatus(
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
                 readiness: try fetch("/readyz?verbose"), isEmbedded: settings.data != nil)
-            status.receiver = ScrapedMetrics.ofReceiver(settings)
-            if status.receiver != nil, let monitor = ListenAddress(settings.receive.monitor.value) {
-                status.receiverReadiness = (try? monitor.fetch("/readyz?verbose")) ?? ""
-            }
+            status.health = StatusBoard(hasAllServices: false).health(settings)
             // While its daemon is not running, `rfmd serve` answers without metrics.
             guard metrics.contains("rfmd_build_info") || status.isDaemonStopped else {
                 throw TextFailure(text: "the server at this address is not rfmd")

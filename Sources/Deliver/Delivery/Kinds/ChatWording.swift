@@ -38,6 +38,8 @@ struct ChatWording {
         let region = event.stringField("region")?.chatID ?? ""
         let input =
             event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("the shop", "商店")
+        // The problem's own text names paths on the server, which a chat has no use for.
+        let problem = event.stringField("problem")?.replacing("_", with: " ").chatLabel ?? ""
         if event.kind == .alertResolved {
             let subject =
                 switch name {
@@ -50,6 +52,7 @@ struct ChatWording {
                 case "orders_stopped": pick("no orders from \(input)", "没有收到\(input)的订单")
                 case "orders_unreadable": pick("unreadable orders from \(input)", "\(input)的订单无法读取")
                 case "clicks_stopped": pick("no clicks from \(input)", "没有收到\(input)的点击")
+                case "problem": problem
                 default: name.chatLabel
                 }
             return pick("Resolved: ", "已解除：") + subject
@@ -81,6 +84,10 @@ struct ChatWording {
             case "orders_stopped": pick("No orders from \(input) for \(value) hours", "已有 \(value) 小时没有收到\(input)的订单")
             case "orders_unreadable": pick("The latest orders from \(input) cannot be read", "\(input)最近的订单无法读取")
             case "clicks_stopped": pick("No clicks from \(input) for \(value) hours", "已有 \(value) 小时没有收到\(input)的点击")
+            case "problem":
+                pick(
+                    "rfmd needs attention: \(problem). Operations in the cockpit says what to do",
+                    "rfmd 需要处理：\(problem)。处理方法见驾驶舱的“运行”页")
             default: name.chatLabel + colon + value
             }
         guard let usual = event.numberField("usual") else { return text }

@@ -78,6 +78,7 @@ extension Cockpit {
                 daily.aggregates.writeFilter(omitting: [.valueAtRisk] + daily.omittedOrders + [.alerts], to: json)
                 write(ordersKnownUntil: daily.aggregates.ordersKnownUntil, to: json)
                 try overview.write(to: json)
+                health().problems.write(to: json)
             }
         }
     }
@@ -196,14 +197,11 @@ extension Cockpit {
 
     // MARK: Operations
 
+    package func health() -> ShopHealth { options.health().completed(by: options.sources()) }
+
     func operations() throws(Problem) -> HTTPResponse {
         let followers = shards.status
-        var report = DaemonReport()
-        if let daemon = options.daemonReport {
-            report = daemon()
-        } else {
-            report.fetchError = "the daemon's status is not available"
-        }
+        let health = health()
         let history = history
         let since = options.now() - CivilTime.millisecondsPerDay
         let (reasons, topics) = try readHistory { () throws(DatabaseFailure) in
@@ -219,12 +217,7 @@ extension Cockpit {
                 "behind_seconds",
                 followers.flatMap(\.shards).compactMap(\.lagMilliseconds).max().map { Double($0) / 1_000 })
             json.string("problem", shards.problem)
-            report.write(to: json)
-            if let sources = report.sources ?? options.sources() {
-                json.object("sources") { sources.write(to: json, now: options.now()) }
-            } else {
-                json.string("sources", nil)
-            }
+            health.write(to: json, now: options.now())
             if let status = options.senderStatus?() {
                 DestinationsReport(status: status).write(to: json)
             } else {
@@ -238,7 +231,7 @@ extension Cockpit {
                 }
             }
             json.objects("shards", followers.flatMap(\.shards).sorted(by: { $0.index < $1.index })) { shard in
-                let daemon = report.shards[shard.index]
+                let daemon = (try? health.daemon.get())?.shards[shard.index]
                 json.number("shard", Int64(shard.index))
                 json.string("state", shard.problem == nil ? "following" : "away")
                 json.string("reason", shard.problem)

@@ -18,6 +18,8 @@ package struct AlertDecision {
     package private(set) var open: [OpenAlert]
     package private(set) var records: [AlertRecord] = []
 
+    static let problemID = "problem"
+
     /// Compares the readings with the alerts that were open. An alert without a reading stays as it is. `source` is the
     /// CloudEvents source, and `now` is in ms.
     package init(open before: [OpenAlert], _ readings: AlertReadings, source: String, now: Int64) {
@@ -25,7 +27,7 @@ package struct AlertDecision {
         for reading in readings.readings {
             let alert = reading.alert
             if alert.isAboutSource {
-                decideSources(reading, source: source, now: now)
+                decideGroups(reading, source: source, now: now)
                 continue
             }
             let current = OpenAlert(name: alert.id, raisedAt: now, ladder: alert.ladder, rung: alert.rung)
@@ -52,8 +54,28 @@ package struct AlertDecision {
         }
     }
 
-    /// Each source has episodes of its own, so that one that stays broken does not hide the next outage.
-    private mutating func decideSources(_ reading: Alerts.Reading, source: String, now: Int64) {
+    /// Decides on the problems in the shop's health. One is raised or resolved only if `earlier`, the previous look,
+    /// agrees, so that a restart or a single failed request causes no event. The sources have alerts of their own.
+    package init(open before: [OpenAlert], _ health: ShopHealth, earlier: ShopHealth, source: String, now: Int64) {
+        open = before
+        var reading = Alerts.Reading(alert: Alerts.Alert(id: Self.problemID, severity: .high, value: 0))
+        for kind in HealthProblem.Kind.allCases where kind != .sourceStopped {
+            let found = health.problems.filter { $0.kind == kind }
+            let wasFound = earlier.problems.contains { $0.kind == kind }
+            let isOpen = open.contains { $0.name == "\(Self.problemID)/\(kind.rawValue)" }
+            let isGone = found.isEmpty && !wasFound && health.isComplete
+            guard isOpen ? !isGone : !found.isEmpty && wasFound else { continue }
+            var alert = reading.alert
+            alert.rung = kind.rawValue
+            alert.value = Double(found.count)
+            alert.problem = found.first
+            reading.groups.append(Alerts.Reading(alert: alert))
+        }
+        decideGroups(reading, source: source, now: now)
+    }
+
+    /// Each source or kind of problem has episodes of its own, so that one that stays does not hide the next.
+    private mutating func decideGroups(_ reading: Alerts.Reading, source: String, now: Int64) {
         let (prefix, stopped) = (reading.alert.id + "/", reading.groups.map(\.alert))
         for episode in open
         where episode.name.hasPrefix(prefix) && !stopped.contains(where: { $0.rung == episode.rung }) {
@@ -90,7 +112,7 @@ package struct AlertDecision {
                 json.string("episode", episode)
                 json.timestamp("raised_at", open.raisedAt)
                 alert.writeMeasurement(to: json)
-                let hasNoRung = alert.id == RegionOrders.alertID || alert.isAboutSource
+                let hasNoRung = alert.id == RegionOrders.alertID || alert.isAboutSource || alert.id == problemID
                 json.string("ladder", hasNoRung ? nil : open.ladder)
                 json.string("rung", hasNoRung ? nil : open.rung)
                 alert.writeDetails(to: json)

@@ -30,6 +30,8 @@ package struct Alerts {
         var clicksRise: Double?
         var isAboutSource = false
         var lastDelivery: Int64?
+        /// For the alert about a kind of problem in the shop's health: the first of that kind. `rung` holds the kind.
+        var problem: HealthProblem?
 
         func write(to json: JSONWriter) {
             json.object {
@@ -56,6 +58,10 @@ package struct Alerts {
             } else if isAboutSource {
                 json.string("input", rung == Flow.wholeShop ? nil : rung)
                 json.timestamp("last_delivery", lastDelivery)
+            } else if id == AlertDecision.problemID {
+                json.string("problem", rung)
+                json.string("text", problem?.text)
+                json.string("remedy", problem?.remedy)
             }
         }
 

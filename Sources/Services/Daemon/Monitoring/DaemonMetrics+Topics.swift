@@ -31,13 +31,18 @@ extension DaemonMetrics {
     private static let none = "none"
     private static let sink = "kafka"
 
-    /// Adds the input metrics. The intake is the mapping and repartition stage. Records that pass through it are
-    /// counted only when a worker reads the intake's output, so that nothing is counted twice.
-    func addInputs(to metrics: inout MetricsText) {
-        let lags = lags
+    /// The intake is the mapping and repartition stage. Records that pass through it are counted only when a worker
+    /// reads the intake's output, so that nothing is counted twice.
+    var countsByTopic: [String: TopicRecordCounts] {
         var topics = Dictionary(lags.map { ($0.partition.topic, TopicRecordCounts()) }) { $1 }
         topics.add(intake?.intake?.unused ?? [:])
         for worker in workers { topics.add(worker.topics) }
+        return topics
+    }
+
+    func addInputs(to metrics: inout MetricsText) {
+        let lags = lags
+        let topics = countsByTopic
         var (received, rejected) = (Series("topic", "type"), Series("topic", "reason"))
         let isRead: [Mapping.Kind: Bool] = [
             .profile: !settings.schema.attributes.isEmpty, .feedback: settings.readsFeedback, .erase: false,

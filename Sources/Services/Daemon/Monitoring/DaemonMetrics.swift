@@ -30,7 +30,7 @@ struct DaemonMetrics {
         var readsFeedback = false
         var mergesCustomers = false
         var erasesCustomers = false
-        var backups: BackupFolder?
+        var backups: BackupWatch?
         /// When the configuration was loaded, in milliseconds since the Unix epoch.
         var loadedAt = TrustedClock.systemClocks().real
         /// Whether a newer configuration was rejected.
@@ -39,7 +39,8 @@ struct DaemonMetrics {
 
     var workers: [WorkerStatus]
     var intake: WorkerStatus?
-    var isReady: Bool
+    /// The checks of /readyz that fail.
+    var failedChecks: [String] = []
     var settings: Settings
     /// The status of the published fits, or nil if the rules do not need one. A fit is a churn model with population
     /// statistics.
@@ -49,6 +50,9 @@ struct DaemonMetrics {
     var edits: EditStatus?
     /// Nil on Kafka.
     var log: Sweeper.Status?
+    var backups: BackupWatch.Status?
+    /// The problems that do not follow from the values above.
+    var otherProblems: [HealthProblem] = []
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var monotonicNow = TrustedClock.monotonic()
@@ -58,7 +62,10 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_build_info", .gauge, "The version of this program, and its engine number.",
             [([("version", programVersion), ("engine", String(Engine.revision))], 1)])
-        metrics.add("rfmd_ready", .gauge, "1 if /readyz reports that records are being processed.", isReady ? 1 : 0)
+        metrics.add(
+            "rfmd_ready", .gauge, "1 if /readyz reports that records are being processed.", failedChecks.isEmpty ? 1 : 0
+        )
+        status.problems.add(to: &metrics)
         metrics.add(
             "rfmd_config_last_reload_successful", .gauge, "0 if the last configuration reload was rejected.",
             settings.lastReloadFailed ? 0 : 1)
@@ -71,7 +78,7 @@ struct DaemonMetrics {
         addRecoveries(to: &metrics)
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
-        settings.backups?.add(to: &metrics)
+        backups?.add(to: &metrics)
         if let log {
             metrics.add("rfmd_log_bytes", .gauge, "Size of the embedded log's files.", Double(log.bytes))
             if let free = log.freeDiskBytes {
@@ -102,11 +109,7 @@ struct DaemonMetrics {
         let (counts, totals) = StatusLine.sum(workers)
         metrics.add(
             "rfmd_records_total", .counter, "Records that shards have read, by result.",
-            [
-                ([("result", "accepted")], Double(counts.accepted)),
-                ([("result", "duplicate")], Double(counts.duplicates)),
-                ([("result", "skipped")], Double(counts.skipped)), ([("result", "rejected")], Double(counts.rejected)),
-            ])
+            counts.byResult.map { ([("result", $0.result)], $0.count) })
         metrics.add(
             "rfmd_records_rejected_total", .counter, "Records that shards rejected, by reason.", byReason { counts[$0] }
         )
@@ -270,6 +273,6 @@ extension DaemonMetrics.Settings {
             schema: configuration.version.schema, playbooks: configuration.version.playbooks,
             readsFeedback: configuration.version.contact.readsFeedback,
             mergesCustomers: configuration.version.mergesCustomers,
-            erasesCustomers: configuration.version.erasesCustomers, backups: BackupFolder(configuration.settings))
+            erasesCustomers: configuration.version.erasesCustomers, backups: BackupWatch(configuration.settings))
     }
 }

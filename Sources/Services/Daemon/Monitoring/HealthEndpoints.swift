@@ -1,11 +1,14 @@
-// The daemon's HTTP endpoints: metrics, liveness and readiness.
+// The daemon's HTTP endpoints: metrics, health, liveness and readiness.
 import Codec
 import Config
+import Disk
+import Folders
 import HTTPServer
 import Hosting
 import LocalLog
 import Model
 import Processes
+import Reporting
 import Settings
 import Synchronization
 import Telemetry
@@ -14,22 +17,29 @@ import Worker
 /// Handles requests on the HTTP server's thread. It reads only the status that the workers publish, so a request never
 /// blocks a worker.
 package final class HealthEndpoints: Sendable {
+    /// Under `rfmd serve`, the daemon also reports whether the other services run.
+    package typealias OtherServices = @Sendable () -> (checks: [HealthCheck], problems: [HealthProblem])
+
     /// The running service, or nil until the brokers have responded for the first time.
     private let service = Mutex<Service?>(nil)
     private let settings: Mutex<DaemonMetrics.Settings>
     /// The liveness check fails if the main loop of a worker or of the intake (the mapping and repartition stage) has
     /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
-    private let isEmbedded: Bool
-    private let otherChecks: @Sendable () -> [HealthCheck]
+    private let log: LocalLog?
+    private let stateFolder: String
+    private let otherServices: OtherServices
+
+    private var isEmbedded: Bool { log != nil }
 
     package init(
         stallLimitMilliseconds: Int64, _ configuration: Configuration,
-        otherChecks: @escaping @Sendable () -> [HealthCheck] = { [] }
+        otherServices: @escaping OtherServices = { ([], []) }
     ) {
-        self.otherChecks = otherChecks
+        self.otherServices = otherServices
         self.stallLimitMilliseconds = stallLimitMilliseconds
-        isEmbedded = configuration.settings.data != nil
+        log = configuration.localLog()
+        stateFolder = configuration.settings.stateFolder
         settings = Mutex(DaemonMetrics.Settings(configuration))
     }
 
@@ -41,19 +51,38 @@ package final class HealthEndpoints: Sendable {
 
     package func attach(_ service: Service) { self.service.withLock { $0 = service } }
 
+    package var status: ServiceStatus { metrics.status }
+
+    private var metrics: DaemonMetrics {
+        let (service, settings) = (service.withLock { $0 }, settings.withLock { $0 })
+        let checks = livenessChecks(service) + readinessChecks(service, maxLag: .max)
+        var metrics = DaemonMetrics(
+            workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status,
+            failedChecks: checks.compactMap(\.failure), settings: settings, fits: service?.fitStatus,
+            areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
+            backups: settings.backups?.status(), otherProblems: diskProblems + otherServices().problems)
+        if let service { metrics.settings.playbooks = service.edited.compiled.version.playbooks }
+        return metrics
+    }
+
+    private var diskProblems: [HealthProblem] {
+        var problems: [HealthProblem] = []
+        if let damage = log?.problem, !LocalLog.isDiskFull(at: stateFolder) {
+            problems.append(HealthProblem(.logDamaged, damage, remedy: "follow docs/serve.md to restore the log"))
+        }
+        if let free = Folder.freeBytes(at: stateFolder), free < 1 << 30 {
+            let harm = isEmbedded ? "webhooks are refused" : "snapshots fail"
+            let text = "only \(free >> 20) MiB is free on the disk of \(stateFolder)"
+            problems.append(HealthProblem(.diskNearlyFull, text, remedy: "free some space before \(harm)"))
+        }
+        return problems
+    }
+
     package func respond(_ request: HTTPRequest) -> HTTPResponse {
         let service = service.withLock { $0 }
         switch request.path {
-        case "/metrics":
-            let isReady = (livenessChecks(service) + readinessChecks(service, maxLag: .max)).allSatisfy {
-                $0.problem == nil
-            }
-            var metrics = DaemonMetrics(
-                workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status, isReady: isReady,
-                settings: settings.withLock { $0 }, fits: service?.fitStatus,
-                areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status)
-            if let service { metrics.settings.playbooks = service.edited.compiled.version.playbooks }
-            return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
+        case "/metrics": return HTTPResponse(200, metrics.text, type: MetricsText.contentType)
+        case "/health": return status.response
         case "/livez", "/-/healthy":
             return HealthCheck.response(livenessChecks(service), request)
         case "/readyz", "/-/ready":
@@ -62,8 +91,10 @@ package final class HealthEndpoints: Sendable {
             }
             return HealthCheck.response(livenessChecks(service) + readinessChecks(service, maxLag: limit), request)
         case "/version": return HTTPResponse(200, "\(programVersion)\n")
-        case "/": return HTTPResponse(200, "rfmd \(programVersion)\n/metrics\n/livez\n/readyz?verbose\n/version\n")
-        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /livez, /readyz and /version\n")
+        case "/":
+            return HTTPResponse(200, "rfmd \(programVersion)\n/metrics\n/health\n/livez\n/readyz?verbose\n/version\n")
+        default:
+            return HTTPResponse(404, "not found: the endpoints are /metrics, /health, /livez, /readyz and /version\n")
         }
     }
 
@@ -74,7 +105,10 @@ package final class HealthEndpoints: Sendable {
 
     private func readinessChecks(_ service: Service?, maxLag: Int64) -> [HealthCheck] {
         guard let service else {
-            return [isEmbedded ? .init("log", "it is not open yet") : .init("brokers", "no broker has responded yet")]
+            return [
+                log.map { .init("log", $0.problem ?? "it is not open yet") }
+                    ?? .init("brokers", "no broker has responded yet")
+            ]
         }
         let workers = service.workers.map(\.status)
         let otherPhases = Set(workers.map(\.phase)).subtracting([.running]).map(\.rawValue).sorted()
@@ -97,6 +131,6 @@ package final class HealthEndpoints: Sendable {
             let lag = lags.contains(nil) ? nil : lags.compactMap { $0 }.reduce(0, +)
             checks.append(.init("lag", lag.map { $0 <= maxLag ? nil : $0.counted("record") } ?? "not known yet"))
         }
-        return checks + otherChecks()
+        return checks + otherServices().checks
     }
 }

@@ -8,12 +8,14 @@ package struct HealthCheck: Sendable {
 
     package init(_ name: String, _ problem: String?) { (self.name, self.problem) = (name, problem) }
 
+    package var failure: String? { problem.map { "\(name) failed: \($0)" } }
+
     /// `notes` are lines about what needs attention although it fails no check.
     package static func response(_ checks: [HealthCheck], _ request: HTTPRequest, notes: String = "") -> HTTPResponse {
         let failed = checks.contains { $0.problem != nil }
         if !failed && request.parameters["verbose"] == nil { return HTTPResponse(200, "ok\n" + notes) }
         let lines = checks.map { check in
-            check.problem.map { "[-]\(check.name) failed: \($0)\n" } ?? "[+]\(check.name) ok\n"
+            check.failure.map { "[-]\($0)\n" } ?? "[+]\(check.name) ok\n"
         }
         return HTTPResponse(failed ? 503 : 200, lines.joined() + notes + (failed ? "check failed\n" : "check passed\n"))
     }

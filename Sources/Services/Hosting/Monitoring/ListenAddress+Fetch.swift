@@ -2,7 +2,6 @@
 import HTTPClient
 import HTTPServer
 import Model
-import Settings
 import Threads
 
 extension ListenAddress {
@@ -13,15 +12,5 @@ extension ListenAddress {
         let response = try WebClient.response(
             to: "http://\(text(port: port))\(path)", options, clock: TrustedClock.monotonic)
         return String(decoding: response.body, as: UTF8.self)
-    }
-}
-
-extension ScrapedMetrics {
-    /// Returns nil if there is no route, or if the receiver does not respond on this machine.
-    package static func ofReceiver(_ settings: Settings) -> ScrapedMetrics? {
-        guard !settings.receive.routes.isEmpty, let address = ListenAddress(settings.receive.monitor.value) else {
-            return nil
-        }
-        return (try? address.fetch("/metrics")).map(ScrapedMetrics.init)
     }
 }

@@ -12,7 +12,7 @@ package struct ProcessMetrics {
     var startedAt: Double
 
     /// The start time as a Unix timestamp. It is initialised lazily, so `recordStart` accesses it during start-up.
-    private static let start = Double(time(nil))
+    package static let start = Double(time(nil))
 
     package static func recordStart() { _ = start }
 
@@ -28,7 +28,7 @@ package struct ProcessMetrics {
     }
 
     /// Returns the resident set size. The second field of /proc/self/statm gives it in pages.
-    private static func residentBytes() -> Double {
+    package static func residentBytes() -> Double {
         let fields = Files.contents(of: "/proc/self/statm")?.split(separator: " ") ?? []
         return fields.count > 1 ? (Double(fields[1]) ?? 0) * Double(sysconf(Int32(_SC_PAGESIZE))) : 0
     }

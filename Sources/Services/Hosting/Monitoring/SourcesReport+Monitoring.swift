@@ -1,5 +1,4 @@
-// Reports in the daemon's log and metrics when each source last delivered, and which sources have stopped. Commands and
-// the cockpit read the report back from the metrics.
+// Reports in the daemon's log and metrics when each source last delivered, and which sources have stopped.
 import Intake
 import Model
 import Reporting
@@ -12,31 +11,8 @@ extension SourcesReport {
     package init?(_ intake: IntakeStatus?) {
         guard let intake, intake.isLocal else { return nil }
         self.init(flows: intake.flows, areActionsHeld: intake.areActionsHeld)
-    }
-
-    /// Returns nil unless the process with the metrics `daemon` runs the intake.
-    package init?(daemon: ScrapedMetrics, receiver: ScrapedMetrics? = nil) {
-        guard let areActionsHeld = daemon["sources_hold_actions"] else { return nil }
-        func topicAndName(_ label: String) -> (topic: String, name: String) {
-            (String(label.prefix { $0 != "/" }), String(label.drop { $0 != "/" }.dropFirst()))
-        }
-        let flows = daemon.all("source_quiet").compactMap { label, isQuiet -> Flow.Status? in
-            let (topic, name) = topicAndName(label)
-            guard let kind = Flow.Kind(rawValue: name) else { return nil }
-            let isUnreadable = kind == .orders && daemon["source_unreadable", topic] == 1
-            func time(_ name: String) -> Int64? {
-                daemon["source_\(name)_timestamp_seconds", label].flatMap { Int64(exactly: $0 * 1_000) }
-            }
-            return Flow.Status(
-                topic: topic, kind: kind, latest: time("last_delivery"),
-                problem: isUnreadable ? .unreadable : isQuiet == 1 ? .quiet : nil,
-                gap: time("gap_start").flatMap { start in time("gap_end").map { start...max(start, $0) } })
-        }
-        self.init(flows: flows, areActionsHeld: areActionsHeld == 1)
-        for (label, value) in (receiver?.all("receive_refused_total") ?? []) + daemon.all("events_rejected_total") {
-            let (topic, reason) = topicAndName(label)
-            if let count = Int64(exactly: value), count > 0 { refusals.append((topic, reason, count)) }
-        }
+        // The reports are exact to the second.
+        for index in flows.indices { flows[index].latest = flows[index].latest.map { $0 - $0 % 1_000 } }
     }
 
     package func add(to metrics: inout MetricsText) {

@@ -29,7 +29,7 @@ package struct DestinationsReport {
                     json.string("problem", destinations == nil ? "another program is listening at deliver.listen" : nil)
                 }
                 json.objects("destinations", destinations ?? []) { destination in write(destination, to: json) }
-                let orphans = root?.member("orphaned").flatMap { $0.isArray ? Array($0.children) : nil } ?? []
+                let orphans = root?.elements("orphaned") ?? []
                 if destinations != nil && !orphans.isEmpty {
                     json.objects("orphaned", orphans) { orphan in write(orphan: orphan, to: json) }
                 }
@@ -75,6 +75,6 @@ package struct DestinationsReport {
 
 extension JSONWriter {
     fileprivate func copyNumber(_ name: StaticString, of parent: Node?) {
-        measurement("\(name)", parent?.member(name).flatMap { $0.isNumber ? Double($0.asText) : nil })
+        measurement("\(name)", parent?.member(name)?.measurement)
     }
 }

@@ -3,15 +3,29 @@
 import Intake
 import Model
 
-package struct SourcesReport: Sendable {
+package struct SourcesReport: Equatable, Sendable {
+    package struct Refusal: Equatable, Sendable {
+        package let topic: String
+        package let reason: String
+        package let count: Int64
+
+        package init(topic: String, reason: String, count: Int64) {
+            (self.topic, self.reason, self.count) = (topic, reason, count)
+        }
+    }
+
     package var flows: [Flow.Status]
     /// Whether actions wait because orders may be missing.
     package var areActionsHeld: Bool
     /// The webhooks that the receiver has refused, and the records that the daemon has rejected, since each started.
-    package var refusals: [(topic: String, reason: String, count: Int64)] = []
+    package var refusals: [Refusal] = []
 
     package init(flows: [Flow.Status], areActionsHeld: Bool) {
         (self.flows, self.areActionsHeld) = (flows, areActionsHeld)
+    }
+
+    package var problems: [HealthProblem] {
+        flows.compactMap { flow in flow.complaint.map { HealthProblem(.sourceStopped, $0, remedy: flow.remedy) } }
     }
 
     /// The ids of the alerts, which a flow's problem and kind select.

@@ -1,0 +1,53 @@
+// Something about the running shop that a person must put right. `rfmd status`, the metrics, the cockpit and the alert
+// events all show the same list of these (docs/tasks/monitor.md).
+
+package struct HealthProblem: Equatable, Sendable {
+    /// The gravest comes first. The names are a public interface.
+    package enum Kind: String, CaseIterable, Sendable {
+        case logDamaged = "log_damaged"
+        case serviceStopped = "service_stopped"
+        case diskNearlyFull = "disk_nearly_full"
+        case lagHigh = "lag_high"
+        case memoryNearlyFull = "memory_nearly_full"
+        case sourceStopped = "source_stopped"
+        case ordersNotUpdated = "orders_not_updated"
+        case webhooksMissed = "webhooks_missed"
+        case backupUnreachable = "backup_unreachable"
+        case backupUnmounted = "backup_unmounted"
+        case backupFailed = "backup_failed"
+        case backupOverdue = "backup_overdue"
+        case destinationPaused = "destination_paused"
+        case messagesOrphaned = "messages_orphaned"
+        case actionsPaused = "actions_paused"
+        case reloadRejected = "reload_rejected"
+        case editsLeftOut = "edits_left_out"
+
+        /// Whether a failed check of /readyz says the same. No other problem affects the readiness.
+        package var failsReadiness: Bool { self == .logDamaged || self == .serviceStopped }
+    }
+
+    package let kind: Kind
+    /// What is wrong. Like the remedy, it has neither a capital letter nor a full stop.
+    package let text: String
+    package let remedy: String
+
+    package init(_ kind: Kind, _ text: String, remedy: String) {
+        self.kind = kind
+        self.text = text
+        self.remedy = remedy
+    }
+}
+
+extension [HealthProblem] {
+    package var gravestFirst: Self { HealthProblem.Kind.allCases.flatMap { kind in filter { $0.kind == kind } } }
+
+    /// Writes the member `problems`, unless there are none.
+    package func write(to json: JSONWriter) {
+        if isEmpty { return }
+        json.objects("problems", gravestFirst) { problem in
+            json.string("kind", problem.kind.rawValue)
+            json.string("text", problem.text)
+            json.string("remedy", problem.remedy)
+        }
+    }
+}

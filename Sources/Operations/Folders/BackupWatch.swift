@@ -1,0 +1,124 @@
+// Finds out for a running service whether the backups work. `backup.folder` may be a network share, on which every call
+// blocks while its server is away. So only a thread that can be abandoned touches it.
+import Glibc
+import Model
+import Reporting
+import Settings
+import Synchronization
+import Telemetry
+import Threads
+
+package final class BackupWatch: Sendable {
+    /// What one look at the folder has found. The times are in ms.
+    package struct Findings: Sendable {
+        package var newestInFolder: Int64?
+        /// This also counts a backup to a file or a pipe.
+        package var lastSuccess: Int64?
+        var failure: String?
+        var isUnmounted = false
+    }
+
+    package struct Status: Sendable {
+        let isScheduled: Bool
+        /// Nil until the folder has responded once.
+        package let findings: Findings?
+        package let problems: [HealthProblem]
+
+        package func add(to metrics: inout MetricsText) {
+            guard isScheduled || findings?.lastSuccess != nil else { return }
+            metrics.add("rfmd_backup_scheduled", .gauge, "1 if backup.folder is set.", isScheduled ? 1 : 0)
+            guard let findings else { return }
+            metrics.add(
+                "rfmd_backup_last_success_timestamp_seconds", .gauge, "When the last good backup was made, or 0.",
+                Double(findings.lastSuccess ?? 0) / 1_000)
+        }
+    }
+
+    package let folder: BackupFolder
+    private let stateFolder: String
+    private let startedAt = TrustedClock.systemClocks().real
+    /// `lookingSince` is monotonic, and nil between two looks.
+    private let state = Mutex<(findings: Findings?, lookingSince: Int64?)>((nil, nil))
+
+    /// A caller waits this long for a look, in ms, and then gets the findings of the one before.
+    private static let patience: Int64 = 1_000
+    /// A disk that has been asleep responds within this time.
+    private static let maxSilence: Int64 = 20_000
+    private static let maxAgeHours: Int64 = 30
+
+    package init(_ settings: Settings) {
+        folder = BackupFolder(settings)
+        stateFolder = settings.stateFolder
+    }
+
+    package func status(now: Int64 = TrustedClock.systemClocks().real) -> Status {
+        let since = startLooking()
+        while state.withLock(\.lookingSince) == since && TrustedClock.monotonic() - since < Self.patience {
+            usleep(500)
+        }
+        let (findings, lookingSince) = state.withLock { $0 }
+        let isSilent = lookingSince == since && TrustedClock.monotonic() - since >= Self.maxSilence
+        let problem = problem(findings, isSilent: isSilent, now: now)
+        return Status(isScheduled: folder.path != nil, findings: findings, problems: problem.map { [$0] } ?? [])
+    }
+
+    /// Starts a look unless one is under way, and returns when it began.
+    private func startLooking() -> Int64 {
+        state.withLock { state in
+            if let since = state.lookingSince { return since }
+            let now = TrustedClock.monotonic()
+            state.lookingSince = now
+            SystemThread.detached("backup-watch") { [self] in
+                let newest = folder.newestTime
+                let findings = Findings(
+                    newestInFolder: newest, lastSuccess: [newest, folder.timeElsewhere].compactMap(\.self).max(),
+                    failure: folder.failure.text, isUnmounted: isUnmounted())
+                self.state.withLock { $0 = (findings, nil) }
+            }
+            return now
+        }
+    }
+
+    /// Each of these problems would cause the ones after it, so only the first is reported.
+    private func problem(_ findings: Findings?, isSilent: Bool, now: Int64) -> HealthProblem? {
+        guard let path = folder.path else { return nil }
+        if isSilent {
+            let remedy = "check its disk, or the server that shares it"
+            return HealthProblem(.backupUnreachable, "the backup folder \(path) does not respond", remedy: remedy)
+        }
+        guard let findings else { return nil }
+        if findings.isUnmounted {
+            let text = "the backup folder \(path) is on the same disk as the data, so its own disk is not mounted"
+            let remedy = "mount that disk and run 'rfmd backup', or name another folder in backup.folder"
+            return HealthProblem(.backupUnmounted, text, remedy: remedy)
+        }
+        if let failure = findings.failure {
+            let remedy = "fix the cause, and run 'rfmd backup'"
+            return HealthProblem(.backupFailed, "the last nightly backup failed (\(failure))", remedy: remedy)
+        }
+        guard now - (findings.lastSuccess ?? startedAt) > Self.maxAgeHours * 3_600_000 else { return nil }
+        let text = "no backup has been made for more than \(Self.maxAgeHours) hours"
+        return HealthProblem(
+            .backupOverdue, text, remedy: "run 'rfmd backup', and see in the log why the nightly one did not run")
+    }
+
+    /// Backups may stay beside the data, as they do at first. But a folder is meant to be on another disk if it has been
+    /// there before, or if it is where disks are mounted while the data is not.
+    private func isUnmounted() -> Bool {
+        guard let path = folder.path, let disk = Self.disk(of: path), let own = Self.disk(of: stateFolder) else {
+            return false
+        }
+        let wasElsewhere = folder.otherDisk.text == path
+        if disk != own && !wasElsewhere { folder.otherDisk.write(path) }
+        let isAtMountPoint = ["/mnt/", "/media/"].contains { path.hasPrefix($0) && !stateFolder.hasPrefix($0) }
+        return disk == own && (wasElsewhere || isAtMountPoint)
+    }
+
+    /// A folder that does not exist would be created on the disk of its parent.
+    private static func disk(of path: String) -> dev_t? {
+        var status = stat()
+        if stat(path.isEmpty ? "/" : path, &status) == 0 { return status.st_dev }
+        guard errno == ENOENT, let slash = path.lastIndex(of: "/") else { return nil }
+        return disk(of: String(path[..<slash]))
+    }
+}

@@ -1,0 +1,90 @@
+// The daemon's status for the other services and for `rfmd status`. It comes from the same values as the metrics.
+import Codec
+import Folders
+import Hosting
+import Model
+import Processes
+import Reporting
+import Worker
+
+extension DaemonMetrics {
+    /// The rules in docs/alerts have the same thresholds.
+    private static let maxLagSeconds = 300.0
+    private static let maxMemoryShare = 0.9
+
+    var status: ServiceStatus {
+        var status = ServiceStatus()
+        status.daemon = report
+        status.sources = SourcesReport(intake?.intake)
+        status.problems = loadProblems(status.daemon) + ruleProblems + otherProblems
+        status.problems += (status.sources?.problems ?? []) + (backups?.problems ?? [])
+        let reasons = RejectionReason.allCases.sorted { $0.name < $1.name }
+        for (topic, counts) in countsByTopic {
+            for reason in reasons where counts.records[reason] > 0 {
+                status.refusals.append(.init(topic: topic, reason: reason.name, count: Int64(counts.records[reason])))
+            }
+        }
+        return status
+    }
+
+    private var report: DaemonReport {
+        var report = DaemonReport()
+        let (counts, totals) = StatusLine.sum(workers)
+        report.version = programVersion
+        report.failedChecks = failedChecks
+        for (result, count) in counts.byResult { report.records[result] = count }
+        for shard in workers.flatMap(\.shards) {
+            report.shards[shard.index] = DaemonReport.Shard(
+                lagRecords: shard.lag.map { Double($0) },
+                lagSeconds: shard.lag.flatMap { seconds(lag: $0, since: shard.waitingSince) },
+                snapshotAgeSeconds: shard.snapshot.map { Double(monotonicNow - $0.writtenAt) / 1_000 })
+        }
+        let lags = report.shards.values.compactMap(\.lagRecords)
+        report.figures[.upSeconds] = Double(now) / 1_000 - ProcessMetrics.start
+        report.figures[.memoryBytes] = ProcessMetrics.residentBytes()
+        report.figures[.memoryLimitBytes] = Double(settings.memoryLimit)
+        report.figures[.lagRecords] = lags.isEmpty ? nil : lags.reduce(0, +)
+        report.figures[.lagSeconds] = report.shards.values.compactMap(\.lagSeconds).max()
+        report.figures[.recoveries] = Double(totals.recoveries)
+        report.figures[.snapshotAgeSeconds] = report.shards.values.compactMap(\.snapshotAgeSeconds).max()
+        report.figures[.backupAgeSeconds] = backups?.findings?.lastSuccess.map { Double(now - $0) / 1_000 }
+        return report
+    }
+
+    private func loadProblems(_ report: DaemonReport) -> [HealthProblem] {
+        var problems: [HealthProblem] = []
+        if let lag = report.figures[.lagSeconds], lag >= Self.maxLagSeconds {
+            let remedy = "watch 'rfmd top', and add processor cores if the lag does not shrink"
+            problems.append(HealthProblem(.lagHigh, "rfmd is \(Int(lag / 60)) minutes behind", remedy: remedy))
+        }
+        if let used = report.figures[.memoryBytes], used >= Self.maxMemoryShare * Double(settings.memoryLimit) {
+            let text = "rfmd uses \(Int(used) >> 20) of its \(settings.memoryLimit >> 20) MiB of memory"
+            problems.append(HealthProblem(.memoryNearlyFull, text, remedy: "add memory before the system stops rfmd"))
+        }
+        return problems
+    }
+
+    private var ruleProblems: [HealthProblem] {
+        var problems: [HealthProblem] = []
+        if areActionsPaused == true {
+            problems.append(HealthProblem(.actionsPaused, "actions are paused", remedy: ActionPause.remedy))
+        }
+        if settings.lastReloadFailed {
+            let text = "the last reload was rejected and the previous configuration is still active"
+            problems.append(HealthProblem(.reloadRejected, text, remedy: "correct the file, and run 'rfmd reload'"))
+        }
+        if edits?.problems.isEmpty == false {
+            let remedy = "see 'rfmd edits', and correct or discard them in the cockpit"
+            problems.append(HealthProblem(.editsLeftOut, "some of the cockpit's edits are left out", remedy: remedy))
+        }
+        return problems
+    }
+}
+
+extension RecordCounts {
+    var byResult: [(result: String, count: Double)] {
+        [("accepted", accepted), ("duplicate", duplicates), ("skipped", skipped), ("rejected", rejected)].map {
+            ($0, Double($1))
+        }
+    }
+}

@@ -1,0 +1,84 @@
+// Where one service finds the status of another. Services that share a process post theirs here. Otherwise, they are
+// asked over HTTP.
+import Config
+import HTTPServer
+import Model
+import Reporting
+import Settings
+import Synchronization
+import Telemetry
+
+package final class StatusBoard: Sendable {
+    private struct Posted {
+        var status: @Sendable () -> ServiceStatus
+        var destinations: (@Sendable () -> String)?
+    }
+
+    private let hasAllServices: Bool
+    private let posted = Mutex<[ServiceName: Posted]>([:])
+
+    package init(hasAllServices: Bool) { self.hasAllServices = hasAllServices }
+
+    /// Any thread may call the closures. Only the sender has `destinations`, which is the body of its /status.
+    package func post(
+        _ service: ServiceName, destinations: (@Sendable () -> String)? = nil,
+        status: @escaping @Sendable () -> ServiceStatus
+    ) {
+        posted.withLock { $0[service] = Posted(status: status, destinations: destinations) }
+    }
+
+    /// Call this when a service has ended, because its closures keep its files and its memory.
+    package func withdraw(_ service: ServiceName) { _ = posted.withLock { $0.removeValue(forKey: service) } }
+
+    /// A receiver or a sender that does not respond is left out, because it may run on another machine.
+    package func health(_ settings: Settings) -> ShopHealth {
+        let others = [
+            settings.receive.routes.isEmpty ? nil : try? status(of: .receiver, at: settings.receive.monitor),
+            try? status(of: .sender, at: settings.destinations.isEmpty ? nil : settings.deliver.listen),
+        ]
+        let daemon = Result { () throws(TextFailure) in try status(of: .daemon, at: settings.listen) }
+        var health = ShopHealth(daemon: daemon, others: others.compactMap(\.self))
+        health.address = settings.listen.flatMap { ListenAddress($0.value) }.map { $0.text(port: $0.port) } ?? ""
+        return health
+    }
+
+    /// Returns the sender's /status, or nil if no destination is configured.
+    package func destinations(_ settings: Settings) -> Result<String, TextFailure>? {
+        if settings.destinations.isEmpty { return nil }
+        if let destinations = posted.withLock({ $0[.sender]?.destinations }) { return .success(destinations()) }
+        return Result { () throws(TextFailure) in try fetch("/status", of: .sender, at: settings.deliver.listen) }
+    }
+
+    package func status(of service: ServiceName, at listen: Located<String>?) throws(TextFailure) -> ServiceStatus {
+        if let status = posted.withLock({ $0[service]?.status }) { return status() }
+        guard let status = ServiceStatus(decoding: try fetch("/health", of: service, at: listen)) else {
+            throw TextFailure(text: "another program, or an older release of rfmd, responds instead of the \(service)")
+        }
+        return status
+    }
+
+    private func fetch(_ path: String, of service: ServiceName, at listen: Located<String>?) throws(TextFailure)
+        -> String
+    {
+        if hasAllServices { throw TextFailure(text: "the \(service) is not running") }
+        guard let address = listen.flatMap({ ListenAddress($0.value) }) else {
+            throw TextFailure(text: "the daemon's configuration has no http.listen")
+        }
+        return try address.fetch(path)
+    }
+}
+
+extension ServiceStatus {
+    /// The response to /health.
+    package var response: HTTPResponse {
+        HTTPResponse(200, String(decoding: encoded, as: UTF8.self) + "\n", type: "application/json")
+    }
+}
+
+extension [HealthProblem] {
+    package func add(to metrics: inout MetricsText) {
+        metrics.add(
+            "rfmd_health_problems", .gauge, "The problems that this service reports.",
+            HealthProblem.Kind.allCases.map { kind in ([("kind", kind.rawValue)], Double(count { $0.kind == kind })) })
+    }
+}

@@ -1,0 +1,105 @@
+// Notices two losses of webhooks that no silence reveals: a time in which none could be stored, and a shop that still
+// reports new orders, but no longer their changes.
+import Folders
+import Model
+import Reporting
+import Synchronization
+import Webhooks
+
+/// All times are those of the wall clock, in ms.
+final class WebhookWatch: Sendable {
+    private struct State {
+        /// When a webhook could last be stored. It is nil until the shop has sent its first.
+        var availableAt: Int64?
+        var isAvailable = false
+        /// By topic, the orders that were created since the last one was updated.
+        var creations: [String: Int] = [:]
+        var routes: [ReceiveRoute] = []
+    }
+
+    private let notes: WebhookNotes?
+    private let state: Mutex<State>
+
+    /// In WooCommerce, nearly every checkout also updates its order.
+    private static let maxCreations = 10
+    /// An outage is reported for this long, which covers a weekend.
+    private static let outageShown = 3 * CivilTime.millisecondsPerDay
+
+    init(_ notes: WebhookNotes?) {
+        self.notes = notes
+        let lines = notes?.progress.text?.split(separator: "\n") ?? []
+        var saved = State(availableAt: lines.first.flatMap(Self.time))
+        for words in lines.dropFirst().map({ $0.split(separator: " ") }) where words.count == 2 {
+            saved.creations[String(words[0])] = UInt32(words[1]).map(Int.init)
+        }
+        state = Mutex(saved)
+    }
+
+    private static func time(_ text: Substring) -> Int64? { CivilTime.parse(String(text)) }
+
+    func use(_ routes: [ReceiveRoute]) { state.withLock { $0.routes = routes.filter { !$0.isLimitedToClicks } } }
+
+    /// Header names must be lowercase.
+    func noteWebhook(at route: ReceiveRoute, headers: [String: String], now: Int64) {
+        state.withLock { state in
+            state.availableAt = state.availableAt ?? now
+            switch headers["x-wc-webhook-topic"] {
+            case "order.created": state.creations[route.topic, default: 0] += 1
+            case "order.updated": state.creations[route.topic] = nil
+            default: break
+            }
+        }
+    }
+
+    /// Call this every few seconds. It writes to the disk, so it must not run between two requests.
+    func note(isAvailable: Bool, now: Int64) {
+        let before = state.withLock { state in
+            defer {
+                state.isAvailable = isAvailable
+                if isAvailable && state.availableAt != nil { state.availableAt = now }
+            }
+            return state
+        }
+        guard isAvailable, let since = before.availableAt else { return }
+        if !before.isAvailable && before.routes.contains(where: { now - since > $0.kind.harmlessOutage }) {
+            // An earlier outage that no import has made up for stays within the reported time.
+            notes?.outage.write(
+                [outage(now: now)?.start ?? since, now].map { CivilTime.text($0 - $0 % 1_000) }.joined(separator: " "))
+        }
+        notes?.progress.write(([CivilTime.text(now)] + before.creations.map { "\($0) \($1)" }).joined(separator: "\n"))
+    }
+
+    private func outage(now: Int64) -> (start: Int64, end: Int64)? {
+        let times = notes?.outage.text?.split(separator: " ").compactMap(Self.time) ?? []
+        return times.count == 2 && now - times[1] < Self.outageShown ? (times[0], times[1]) : nil
+    }
+
+    func problems(now: Int64) -> [HealthProblem] {
+        let state = state.withLock { $0 }
+        var problems: [HealthProblem] = Set(state.routes.map(\.topic)).sorted().compactMap { topic in
+            guard let count = state.creations[topic], count >= Self.maxCreations else { return nil }
+            return HealthProblem(
+                .ordersNotUpdated,
+                "'\(topic)' has had \(count) new orders but no update, so later payments and refunds are missing",
+                remedy: "set the shop's webhook for order.updated to Active, and import a new export")
+        }
+        if let (start, end) = outage(now: now) {
+            let text =
+                "rfmd may have missed webhooks between \(CivilTime.text(start)) and \(CivilTime.text(end)), because it could not receive them"
+            let remedy = "check that the shop has not disabled its webhooks, and import a new export"
+            problems.append(HealthProblem(.webhooksMissed, text, remedy: remedy))
+        }
+        return problems
+    }
+}
+
+extension ReceiveRoute.Kind {
+    /// How long the vendor keeps sending a webhook again, in ms. The others get only the time of an ordinary restart.
+    fileprivate var harmlessOutage: Int64 {
+        switch self {
+        case .shopify: 4 * 3_600_000
+        case .stripe: 3 * CivilTime.millisecondsPerDay
+        case .woocommerce, .standard, .segment, .rudderstack, .bearer: 30_000
+        }
+    }
+}
