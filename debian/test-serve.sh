@@ -91,8 +91,8 @@ systemctl stop rfmd-serve
 is "$(property Result)" success
 not rfmd status --config "$config" > /test/said 2>&1
 says "systemctl status rfmd-serve"
-not rfmd cockpit link > /test/said 2>&1
-says "add --config $config"
+not rfmd status > /test/said 2>&1
+says "systemctl status rfmd-serve"
 not rfmd serve --config "$config" > /test/said 2>&1
 says "systemctl start rfmd-serve"
 ok

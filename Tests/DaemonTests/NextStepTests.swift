@@ -3,10 +3,6 @@ import Foundation
 import TestSupport
 import Testing
 
-@testable import Commands
-@testable import Options
-@testable import Processes
-
 @Suite struct NextStepTests {
     private let folder: TemporaryFolder
     /// These file names need quoting in a shell, which the suggested commands must get right.
@@ -96,15 +92,16 @@ import Testing
     }
     #endif
 
-    @Test func aCommandNamesTheConfigurationOfTheUnits() {
-        let defaults = "RFMD_CONFIG=/old.yaml\nRFMD_CONFIG=\"/srv/my shop.yaml\"\n# RFMD_CONFIG=/not.yaml\nRFMD_OPTS=\n"
-        let path = UnitDefaults.configPath(in: defaults)
-        var invocation = Invocation(command: "backup")
+    @Test(.disabled(if: NextStepTests.hasDefaultConfiguration, "the default file would apply"))
+    func aCommandOnFilesKeepsItsDefaultsInTheFolderOfAShop() throws {
+        let replay = ["replay", Repository.root.appending(path: "docs/examples/events.ndjson").path()]
+        let before = try rfmd(replay)
+        _ = try folder.write("no: configuration", to: "rfmd.yaml")
+        let after = try rfmd(replay)
+        #expect(after.status == 0 && after.outputText == before.outputText)
         #expect(
-            invocation.otherShopAdvice(unitsConfig: path)
-                == "For the shop that /etc/default/rfmd names, add --config '/srv/my shop.yaml'")
-        invocation.values["config"] = "chosen.yaml"
-        #expect(invocation.otherShopAdvice(unitsConfig: path) == nil)
+            after.errorText.hasPrefix("Using no configuration. For the shop in this folder, add --config rfmd.yaml"))
+        #expect(try !rfmd(replay + ["-c", configuration]).errorText.contains("For the shop"))
     }
 
     #if SLOW_TESTS
@@ -155,8 +152,10 @@ import Testing
         #expect(run.errorText.contains("rfmd init") && run.errorText.contains("rfmd explore FILE"))
         let readsState = ["query", "explain ann", "fit", "backtest", "suggest"].contains(command)
         #expect(run.errorText.contains("--state FILE") == readsState)
-        _ = try folder.write("", to: "rfmd.yaml")
-        #expect(try rfmd(words).errorText.contains("--config ./rfmd.yaml"))
+        _ = try folder.write("no: configuration", to: "rfmd.yaml")
+        let (found, named) = (try rfmd(words), try rfmd(words + ["--config", "rfmd.yaml"]))
+        #expect(found.status == named.status)
+        #expect(found.errorText == named.errorText.replacing(" --config rfmd.yaml", with: ""))
     }
     #endif
 

@@ -251,7 +251,8 @@ def test_the_status_of_a_stopped_shop_is_not_that_of_another_on_its_port(shop: S
     expect_words(shop.shell(f"rfmd status --config {stopped}", status=1), f"rfmd is not running on {shop.data}")
 
 
-def test_a_command_without_a_configuration_points_to_the_shop_in_its_folder(shop: Shop) -> None:
-    shop.configure()
-    advice = "For the shop in this folder, add --config rfmd.yaml"
-    expect(shop.shell(f"cd {shop.folder} && rfmd status", status=None).splitlines()[-1], advice)
+def test_a_command_without_a_configuration_finds_the_shop_in_its_folder(shop: Shop) -> None:
+    shop.start()
+    expect_words(shop.shell(f"cd {shop.folder} && rfmd reload"), "has applied the configuration")
+    shop.stop()
+    expect_words(shop.shell(f"cd {shop.folder} && rfmd status", status=1), f"rfmd is not running on {shop.data}")

@@ -46,7 +46,7 @@ def reload(site: Installation, name: str, *new_playbooks: dict) -> str:
         "destinations": [each for each in settings["destinations"] if each["kind"] != "webhook"] + [crm],
         "playbooks": [each | {"to": name} if each["to"] == "crm" else each
                       for each in [*settings["playbooks"], *new_playbooks]]})
-    return site.run("rfmd reload --config shop.yaml")
+    return site.run("rfmd reload --config rfmd.yaml")
 
 
 def call(site: Installation, shop: Shop, audit: Audit, playbook: str, count: int) -> list[Person]:
@@ -109,7 +109,7 @@ def rename(site: Installation, shop: Shop, audit: Audit) -> None:
     people = call(site, shop, audit, "second_call", 3)
     site.wait_for("the CRM to fail every action", lambda: {person.id for person in people} <= {
         event["customer"] for each in site.received("crm") for event in each["events"]})
-    outputs = {"the reload": reload(site, "sales"), "rfmd status": site.run("rfmd status --config shop.yaml")}
+    outputs = {"the reload": reload(site, "sales"), "rfmd status": site.run("rfmd status --config rfmd.yaml")}
     site.report.add("rename", [
         f"{source} does not say: {words}" for source, output in outputs.items()
         for words in (f"warning: {len(people)} messages wait for 'crm'", MOVE) if words not in output])
@@ -117,6 +117,6 @@ def rename(site: Installation, shop: Shop, audit: Audit) -> None:
     check_alert(site, len(people))
     # The CRM works again, but nothing may arrive before the move.
     audit.only(crm_messages)
-    site.run(f"{MOVE.replace('NEW_NAME', 'sales')} --config shop.yaml")
+    site.run(f"{MOVE.replace('NEW_NAME', 'sales')} --config rfmd.yaml")
     expect(shop, audit, DUE, people)
     order_and_merge(shop, audit, people[0])

@@ -103,7 +103,7 @@ def outage(site: Installation, shop: Shop, size: int) -> None:
 
 
 def restore(site: Installation, options: str = "") -> None:
-    site.run(f"rfmd restore shop.rfmbackup --config shop.yaml --yes {options}")
+    site.run(f"rfmd restore shop.rfmbackup --config rfmd.yaml --yes {options}")
     site.go_on()
 
 
@@ -118,7 +118,7 @@ def inputs_since(site: Installation, positions: set[tuple[str, int, int]]) -> li
 
 def lose_cluster(site: Installation, shop: Shop, audit: Audit, subscriber: Subscriber, size: int) -> None:
     site.report.begin("Lose the log" if site.is_served else "Lose the cluster")
-    site.run("rfmd backup shop.rfmbackup --config shop.yaml")
+    site.run("rfmd backup shop.rfmbackup --config rfmd.yaml")
     saved, erased = input_positions(site), len(shop.ledger.erased)
     trade.orders(shop, size // 20)
     trade.opt_outs(shop)
@@ -129,7 +129,7 @@ def lose_cluster(site: Installation, shop: Shop, audit: Audit, subscriber: Subsc
     site.halt(signal.SIGTERM)
     site.lose_cluster()
     restore(site)
-    site.run("rfmd resume --yes --config shop.yaml")
+    site.run("rfmd resume --yes --config rfmd.yaml")
     audit()
 
     site.report.begin("Send the lost records again")
@@ -142,17 +142,17 @@ def lose_data_folder(site: ServedInstallation, shop: Shop, audit: Audit, size: i
     """Only the newest file in `backup.folder` is left. The webhooks that it lacks are sent again."""
     site.report.begin("Lose the data folder")
     site.halt(signal.SIGKILL)
-    site.run("rfmd backup --config shop.yaml")
+    site.run("rfmd backup --config rfmd.yaml")
     saved = input_positions(site)
     trade.orders(shop, size // 20)
     trade.merges_and_erasures(shop)
     lost = inputs_since(site, saved)
     site.lose_data_folder()
-    site.run("rfmd restore --config shop.yaml --yes --keep-access")
+    site.run("rfmd restore --config rfmd.yaml --yes --keep-access")
     site.go_on()
     site.send_again(lost, shop.webhooks)
     site.settle()
-    site.run("rfmd resume --yes --config shop.yaml")
+    site.run("rfmd resume --yes --config rfmd.yaml")
     trade.orders(shop, size // 20)
     audit()
 
@@ -167,7 +167,7 @@ def back_up_and_trade_on(site: Installation, shop: Shop, audit: Audit, called: C
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
     shop.note_erasure(person := trade.someone(shop), "erased by command")
-    site.run(f"rfmd erase {person.id} --yes --config shop.yaml")
+    site.run(f"rfmd erase {person.id} --yes --config rfmd.yaml")
     scenes.play(scenes.one_mail, site, shop)
     audit()
     return subscriber
@@ -202,7 +202,7 @@ def survive(site: Installation, shop: Shop, audit: Audit, size: int, called: Cal
 
     site.report.begin("Move to another data folder" if site.is_served else "Move to another cluster")
     outage(site, shop, size)
-    shutil.copy(site.folder / "shop.yaml", site.folder / "old.yaml")
+    shutil.copy(site.folder / "rfmd.yaml", site.folder / "old.yaml")
     site.change_cluster("new", mirrors=True)
     restore(site, "--old-config old.yaml")
     site.end_former_cluster()

@@ -60,7 +60,7 @@ def allow_edits(site: Installation) -> None:
         site.configure({"cockpit": site.settings["cockpit"] | {"editing": True}})
         site.restart("daemon", "sender", "cockpit")
         site.settle()
-    site.run("rfmd cockpit token create li --role manager --config shop.yaml > li.token")
+    site.run("rfmd cockpit token create li --role manager --config rfmd.yaml > li.token")
 
 
 def undo_mistake(site: Installation, shop: Shop, audit: Audit) -> None:

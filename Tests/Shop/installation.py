@@ -49,7 +49,7 @@ parsed = functools.cache(yaml.safe_load)
 class Installation(Host, abc.ABC):
     # The Reader of broker.py or of embedded_log.py.
     topics: typing.Any
-    config_name = "shop.yaml"
+    config_name = "rfmd.yaml"
 
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report, is_served: bool) -> None:
         tools = [str(KAFKA_TOOLS)] if KAFKA_HOME else []
@@ -107,7 +107,7 @@ class Installation(Host, abc.ABC):
 
     @abc.abstractmethod
     def change_cluster(self, name: str, mirrors: bool) -> None:
-        """Points shop.yaml at another cluster or data folder, whose inputs are mirrored or empty."""
+        """Points rfmd.yaml at another cluster or data folder, whose inputs are mirrored or empty."""
 
     @abc.abstractmethod
     def end_former_cluster(self) -> None:
@@ -162,7 +162,7 @@ class Installation(Host, abc.ABC):
         return sorted({each["topic"] for each in self.settings["inputs"]})
 
     def configure(self, keys: dict) -> None:
-        """Replaces keys of shop.yaml. Everything in which the test's configuration differs from the page's is here."""
+        """Replaces keys of rfmd.yaml. Everything in which the test's configuration differs from the page's is here."""
         settings = self.with_addresses(self.settings | keys | {"partitions": self.partitions})
         if "kafka" in settings:
             settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}

@@ -31,7 +31,7 @@ class KafkaInstallation(Installation):
 
     def go_on(self) -> None:
         for name, command in COMMANDS.items():
-            self.spawn(name, f"rfmd {command} --config shop.yaml")
+            self.spawn(name, f"rfmd {command} --config rfmd.yaml")
 
     def change_cluster(self, name: str, mirrors: bool) -> None:
         self.start_broker(f"{name}-broker")

@@ -50,9 +50,9 @@ class ManagedShop(KafkaInstallation):
         for name in DAEMONS:
             self.spawn(name, f"rfmd run --config {name}.yaml")
         self.wait_for("a shard on each daemon", lambda: self.metric("rfmd_shards") == [1, 1])
-        (self.folder / "shop.yaml").symlink_to("daemon.yaml")
-        self.spawn("cockpit", "rfmd cockpit --config shop.yaml")
-        self.spawn("sender", "rfmd deliver --config shop.yaml")
+        (self.folder / "rfmd.yaml").symlink_to("daemon.yaml")
+        self.spawn("cockpit", "rfmd cockpit --config rfmd.yaml")
+        self.spawn("sender", "rfmd deliver --config rfmd.yaml")
         self.await_services()
         self.await_cockpit()
 
@@ -97,7 +97,7 @@ class ManagedShop(KafkaInstallation):
         assert denials() == {("DESCRIBE", "Topic:LITERAL:payroll")}, denials()
 
     def link(self, role: str) -> str:
-        return re.search(r"http://\S+", self.run(f"rfmd cockpit link --role {role} --config shop.yaml"))[0]
+        return re.search(r"http://\S+", self.run(f"rfmd cockpit link --role {role} --config rfmd.yaml"))[0]
 
     def metric(self, name: str) -> list[float | None]:
         """Returns its value on each daemon."""

@@ -108,6 +108,6 @@ def no_second_mail(scene: Scene) -> None:
     salt = next(f"s{n}" for n in itertools.count() if scene.suits(f"s{n}", person.number))
     scene.salts["cart"] = next(each for each in playbooks if each["name"] == "cart")["salt"] = salt
     scene.site.configure({"playbooks": playbooks})
-    scene.site.run("rfmd reload --config shop.yaml")
+    scene.site.run("rfmd reload --config rfmd.yaml")
     scene.shop.track(person, "Product Added", scene.cue - HOUR)
     scene.cart_owner(mailed=True)

@@ -70,7 +70,7 @@ def rename_tier(shop: ManagedShop, user: Manager) -> None:
     user.confirm()
     expect(user.main.locator(".rule-head h3").first).to_have_text(HOSTILE)
     expect(user.main.locator("img")).to_have_count(0)
-    printed = yaml.safe_load(shop.run("rfmd edits --config shop.yaml"))
+    printed = yaml.safe_load(shop.run("rfmd edits --config rfmd.yaml"))
     # A configuration spells a dollar sign before a brace as $$.
     assert printed["ladders"][0]["rungs"][1]["label"] == {"en": HOSTILE.replace("${", "$${")}, printed
     shop.agreed_rules()
@@ -148,7 +148,7 @@ def try_preset(shop: ManagedShop, user: Manager) -> None:
 
 
 def add_first_tag(shop: ManagedShop) -> None:
-    token = shop.run("rfmd cockpit token create li --role manager --config shop.yaml").strip()
+    token = shop.run("rfmd cockpit token create li --role manager --config rfmd.yaml").strip()
     draft = {"revision": json.loads(shop.cockpit("/v1/edits"))["revision"], "changes": [
         {"kind": "tag", "name": "whale", "definition": {"when": "spend_total >= 5000"}}]}
     headers = {"Authorization": f"Bearer {token}"}

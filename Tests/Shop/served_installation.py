@@ -26,7 +26,7 @@ class ServedInstallation(Installation):
     def halt(self, how: signal.Signals) -> None:
         """The receiver runs by itself during a repair, because some shops never repeat a webhook."""
         self.services.pop("serve").stop(how)
-        self.spawn("lone-receiver", "rfmd receive --config shop.yaml")
+        self.spawn("lone-receiver", "rfmd receive --config rfmd.yaml")
 
     def stop_receiving(self) -> None:
         if "lone-receiver" in self.services:
@@ -34,10 +34,10 @@ class ServedInstallation(Installation):
 
     def go_on(self) -> None:
         self.stop_receiving()
-        self.spawn("serve", "rfmd serve --config shop.yaml")
+        self.spawn("serve", "rfmd serve --config rfmd.yaml")
 
     def point_at(self, topics: object, keys: dict) -> None:
-        """Changes where the topics and the services' files are. `keys` says so in shop.yaml."""
+        """Changes where the topics and the services' files are. `keys` says so in rfmd.yaml."""
         self.stop_receiving()
         self.leave_topics(topics)
         self.former_data = self.settings.get("data")

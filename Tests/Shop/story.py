@@ -103,7 +103,7 @@ def recount(site: Installation, shop: Shop, audit: Audit) -> None:
     site.stop("daemon")
     shop.ledger.note_early_refunds()
     corrections = delivery_checks.corrections_from_now(site, shop.ledger)
-    site.run("sed -i 's/>= 120/>= 90/g' shop.yaml")
+    site.run("sed -i 's/>= 120/>= 90/g' rfmd.yaml")
     shop.ledger.lost_after_days = 90
     site.follow("Recount")
     audit(corrections)

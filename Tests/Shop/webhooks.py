@@ -10,7 +10,7 @@ import uuid
 
 from processes import request, wait_for
 
-SECRETS = {"shop-shopify.secret": "hush-shopify-client-secret", "segment.secret": "hush-segment-shared-secret"}
+SECRETS = {"rfmd-shopify.secret": "hush-shopify-client-secret", "segment.secret": "hush-segment-shared-secret"}
 
 
 class Webhooks:
@@ -23,7 +23,7 @@ class Webhooks:
     def shopify(self, topic: str, payload: dict) -> None:
         if topic in self.subscribed:
             body = json.dumps(payload, ensure_ascii=False).encode()
-            secret = SECRETS["shop-shopify.secret"].encode()
+            secret = SECRETS["rfmd-shopify.secret"].encode()
             signature = base64.b64encode(hmac.digest(secret, body, "sha256")).decode()
             self.post("/shopify", body, {"X-Shopify-Topic": topic, "X-Shopify-Hmac-Sha256": signature})
 

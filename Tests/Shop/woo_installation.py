@@ -20,8 +20,6 @@ STRIPE_SECRET = "whsec_hush-stripe-endpoint"
 
 
 class WooInstallation(ServedInstallation):
-    config_name = "rfmd.yaml"
-
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         super().__init__(folder, binary, report)
         steps = sections((ROOT / "docs/tasks/go-live.md").read_text(), "##").values()

@@ -36,9 +36,9 @@ import Testing
     @Test(arguments: ["README.md", "README.zh-CN.md"])
     func readmeCommandsMatchTheTutorial(_ readme: String) throws {
         let commands = try Repository.text(readme).matches(
-            of: #/(?m)^(rfmd (?:init|run|import|cockpit) [^#\n]*[^#\s])/#)
+            of: #/(?m)^(rfmd (?:init|run|import|cockpit)(?: [^#\n]*[^#\s])?)/#)
         let tutorial = try Repository.text("docs/tutorial.md")
-        let steps = tutorial.matches(of: #/(?m)^rfmd (?:init|run|import|cockpit) .*/#)
+        let steps = tutorial.matches(of: #/(?m)^rfmd (?:init|run|import|cockpit).*/#)
         #expect(commands.map { String($0.1) } == steps.map { String($0.0) })
         #expect(commands.count == 4)
     }

@@ -230,6 +230,9 @@ static const rfmd_asset assets[] = {
     {"rfmd.schema.json", (const unsigned char[]){
 #embed "../../../Config/rfmd.schema.json"
     , 0}},
+    {"rfmd.yaml", (const unsigned char[]){
+#embed "../../../Config/rfmd.yaml"
+    , 0}},
     {"Formats/adyen-captures.yaml", (const unsigned char[]){
 #embed "../../Config/Settings/Formats/adyen-captures.yaml"
     , 0}},

@@ -56,12 +56,7 @@ private func dispatch(_ arguments: [String]) -> Int32 {
             NextStep.explore(insteadOf: arguments)?.show()
             return ExitCode.usage
         }
-        // The advice comes first, because the command may wait for brokers, and last, in case its own advice misleads.
-        let advice = invocation.otherShopAdvice()
-        if let advice, !invocation.lacksConfiguration { printError("Using \(invocation.configPath). \(advice)\n") }
-        let code = exitCode(of: invocation)
-        if let advice, code != ExitCode.success { printError("\(advice)\n") }
-        return code
+        return exitCode(of: invocation)
     }
 }
 

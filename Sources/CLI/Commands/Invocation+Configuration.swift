@@ -1,20 +1,38 @@
-// Loads the configuration file given on the command line. If none was given and the default file is missing, explains
-// what to do.
+// Loads the configuration that --config names or that `ShopSearch` finds. If there is none, explains what to do.
 import Codec
 import Config
 import Glibc
 import Options
 import Processes
 import Settings
+import Setup
+import Synchronization
 import TextIO
 import Topics
 import Worker
 
 extension Invocation {
-    /// The value of --config, or else the default path.
-    var configPath: String {
-        let isLocal = command == "serve" || command == "add" && access(OptionTable.defaultServeConfig, F_OK) == 0
-        return value("config") ?? (isLocal ? OptionTable.defaultServeConfig : OptionTable.defaultConfig)
+    /// The search runs once, so that a file that appears later does not redirect a running command.
+    private static let shops = ShopSearch()
+    private static let hasNamedChoice = Atomic(false)
+
+    /// The value of --config, or else the path that the search has found.
+    var configPath: String { value("config") ?? Self.shops.path(for: command) }
+
+    /// The configuration of a command that only reads files, or nil for the built-in defaults. Such a command does not
+    /// search, so that a script gives the same result in every folder.
+    var configPathForFiles: String? {
+        let isMissing = access(OptionTable.defaultConfig, F_OK) != 0 && errno == ENOENT
+        return value("config") ?? (isMissing ? nil : OptionTable.defaultConfig)
+    }
+
+    /// Says once which file a command without --config uses, if there are other shops or none.
+    func nameChoice(_ path: String?, needsShop: Bool) {
+        guard value("config") == nil, !Self.hasNamedChoice.exchange(true, ordering: .relaxed) else { return }
+        if needsShop, Self.shops.isEmpty, let path {
+            printError("Found no shop, only the example \(path). Run this in your shop's folder, or add --config.\n")
+        }
+        printError(Self.shops.notice(using: path))
     }
 
     /// Whether --config was omitted and the default file is missing.
@@ -54,11 +72,11 @@ extension Invocation {
 
     /// Ends the command with advice if it has no configuration file to read.
     func requireConfigurationFile() throws {
+        nameChoice(lacksConfiguration ? nil : configPath, needsShop: true)
         guard lacksConfiguration else { return }
         let subject =
             command == "whatif" ? "the running configuration to compare against" : "your configuration"
-        let hasLocalFile = access("rfmd.yaml", F_OK) == 0
-        var choices = [["--config \(hasLocalFile ? "./rfmd.yaml" : "FILE")", "specifies \(subject)"]]
+        var choices = [["--config FILE", "specifies \(subject)"]]
         let options = OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
         // Suggest --state only where it can replace a configuration. Saved lists and published fits (churn models) need
         // a configuration, and for `rfmd replay` --state names an output file.
@@ -68,13 +86,11 @@ extension Invocation {
                 "--state FILE", "reads an event file, or a snapshot from 'rfmd replay --state NAME.snapshot'",
             ])
         }
-        if !hasLocalFile {
-            choices.append(["rfmd serve", "creates a configuration, and runs all of rfmd with it"])
-            choices.append(["rfmd init", "creates a configuration for Kafka"])
-        }
+        choices.append(["rfmd serve", "creates a configuration, and runs all of rfmd with it"])
+        choices.append(["rfmd init", "creates a configuration for Kafka"])
         choices.append(["rfmd explore FILE", "shows an order export in the cockpit, and needs no configuration"])
         printError(
-            "rfmd \(command): no --config was given, and \(OptionTable.defaultConfig) does not exist\n"
+            "rfmd \(command): no --config was given, and \(OptionTable.defaultConfig) does not exist, nor does ./rfmd.yaml\n"
                 + TextTable.lines(choices).map { "  \($0)\n" }.joined())
         throw CommandExit(code: ExitCode.configuration)
     }

@@ -1,6 +1,7 @@
 // Scans /proc for running daemons, senders and receivers, and finds their configuration files.
 import Glibc
 import Options
+import Setup
 import TextIO
 
 struct RunningService {
@@ -15,7 +16,7 @@ struct RunningService {
     let process: pid_t
     let role: Role
     let isServe: Bool
-    /// The path of the configuration, as given on the process's command line.
+    /// The path of the configuration, as the process was given it or has found it.
     private let path: String
 
     /// Returns whether the process's executable is named `rfmd`, or has the same name as the current executable.
@@ -38,7 +39,9 @@ struct RunningService {
                 invocation.command],
             invocation.operands.isEmpty || invocation.command == "serve"
         else { return nil }
-        (self.process, self.role, path) = (process, role, invocation.configPath)
+        (self.process, self.role) = (process, role)
+        let shops = ShopSearch(root: "/proc/\(process)/root", folder: "/proc/\(process)/cwd")
+        path = invocation.value("config") ?? shops.path(for: invocation.command)
         isServe = invocation.command == "serve"
     }
 

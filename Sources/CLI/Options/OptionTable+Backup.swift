@@ -12,7 +12,7 @@ extension OptionTable {
             incomplete.
             """,
         options: [
-            configOption(defaultText: defaultConfig),
+            config,
             Option("snapshots", "DIR", help: "save only what the snapshots in this folder hold"),
             Option("verify", help: "read all of FILE instead, print what it holds, and fail if it is incomplete"),
             Option("scheduled", help: "do nothing unless backup.folder is set; this is for nightly jobs"),
@@ -38,7 +38,7 @@ extension OptionTable {
             records. Stop whatever writes to the former inputs first.
             """,
         options: [
-            configOption(defaultText: defaultConfig), yes,
+            config, yes,
             Option("dry-run", help: "show what would happen, and change nothing"),
             Option("accept-loss", help: "continue even if the inputs have deleted records that the backup lacks"),
             Option("keep-access", help: "confirm all tokens and users, because none was revoked since the backup"),
@@ -61,7 +61,7 @@ extension OptionTable {
             saved first, and the command stops if that fails.
             """,
         options: [
-            configOption(defaultText: defaultConfig),
+            config,
             Option("accept-loss", help: "continue even if the inputs have lost records, or the backup fails"),
             Option("keep-orders", help: "keep the orders that the inputs no longer hold, such as imported ones"),
             Option("keep-merges", help: "keep the explicit merges, which is the default"),

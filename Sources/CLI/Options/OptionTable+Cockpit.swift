@@ -17,7 +17,7 @@ extension OptionTable {
             'token confirm NAME' or 'user NAME --confirm'.
             """,
         options: [
-            configOption(defaultText: defaultConfig),
+            config,
             Option(
                 "look",
                 help:

@@ -8,7 +8,7 @@ extension OptionTable {
             daemon. The file then overrides the edits, and --discard --overridden ends them.
             """,
         options: [
-            configOption(defaultText: defaultConfig),
+            config,
             Option("discard", help: "end all edits and pauses, to turn editing off"),
             Option("overridden", help: "with --discard, end only the edits that the file overrides"), yes,
         ])

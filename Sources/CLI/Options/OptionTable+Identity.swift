@@ -13,7 +13,7 @@ extension OptionTable {
             closed, say so with --silence-is-real.
             """,
         options: [
-            configOption(defaultText: defaultConfig),
+            config,
             Option("silence-is-real", help: "declare that the quiet sources have no orders to deliver"), yes,
         ])
 
@@ -29,7 +29,7 @@ extension OptionTable {
             finds nothing and no search fails.
             """,
         options: [
-            configOption(defaultText: defaultConfig), yes,
+            config, yes,
             Option("verify", help: "search for the id, and print which data remains and for how long"),
             Option(
                 "log-dir", "DIR",
@@ -45,7 +45,7 @@ extension OptionTable {
             cannot be undone. The configuration must have an 'identity' section.
             """,
         options: [
-            configOption(defaultText: defaultConfig), yes,
+            config, yes,
             Option("dry-run", help: "show what would happen, and change nothing"),
         ], operands: "OLD NEW", operandCount: 2...2)
 }

@@ -18,7 +18,7 @@ extension OptionTable {
             files the same way as 'rfmd explore', and accepts the same file options.
             """,
         options: [
-            configOption(defaultText: "\(defaultConfig); for 'measure', the 'adaptive' preset"),
+            configOption(defaultText: "\(foundConfig); for 'measure', the 'adaptive' preset"),
             Option("json", help: "print the results as JSON"),
             Option(
                 "sent", "DATE",
@@ -49,7 +49,7 @@ extension OptionTable {
             current folder instead, under a name such as rfmd-report-2026-11.html.
             """,
         options: [
-            configOption(defaultText: "\(defaultConfig); with files, the 'adaptive' preset"),
+            configOption(defaultText: "\(foundConfig); with files, the 'adaptive' preset"),
             Option("month", "YYYY-MM", defaultText: "the last full month", help: "the month to report on"),
             Option("lang", "en|zh", defaultText: "cockpit.report.language, or en", help: "the report's language"),
             Option("output", "FILE", letter: "o", help: "write the report to this file; use '-' for standard output"),

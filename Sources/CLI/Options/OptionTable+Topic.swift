@@ -17,7 +17,7 @@ extension OptionTable {
             prints the position to resume from on standard error.
             """,
         options: [
-            configOption(defaultText: defaultConfig),
+            config,
             Option("backfill", help: "mark the records as backfill, so that they emit no events (for append)"),
             Option("follow", help: "wait for new records until SIGINT or SIGTERM (for read)"),
             Option(

@@ -10,7 +10,9 @@ package enum OptionTable {
         Option("config", "FILE", letter: "c", defaultText: defaultText, help: help)
     }
 
-    private static let config = configOption(defaultText: defaultConfig)
+    static let foundConfig = "\(defaultConfig) if in use, or else ./rfmd.yaml, or that of rfmd-serve.service"
+    static let config = configOption(defaultText: foundConfig)
+    private static let configOrFiles = configOption(defaultText: "\(foundConfig); with files, only the first")
     private static let state = Option(
         "state", "FILE",
         help:
@@ -26,7 +28,7 @@ package enum OptionTable {
         "listen", "ADDRESS", defaultText: "a free port on 127.0.0.1",
         help: "serve the cockpit at this address, such as 127.0.0.1:9470")
     private static let backtestOptions = [
-        config, input,
+        configOrFiles, input,
         Option(
             "cut", "DATE",
             help: "train only on events up to the end of this date (default: one horizon before the last order)"),
@@ -249,7 +251,7 @@ package enum OptionTable {
                     "link",
                     help: "without a configuration, attribute guest orders to the account with the same email address"),
                 configOption(
-                    defaultText: "\(defaultConfig), if it exists",
+                    defaultText: "\(defaultConfig), if it exists; --send and --compare search for the shop",
                     help:
                         "the configuration file; its time zone and currency apply unless the files or options override them"
                 ),
@@ -370,7 +372,7 @@ package enum OptionTable {
             "whatif", "preview the customer moves and events that a new configuration would cause", group: .customers,
             options: [
                 configOption(
-                    defaultText: defaultConfig, help: "the current configuration, which NEW.yaml is compared against"),
+                    defaultText: foundConfig, help: "the current configuration, which NEW.yaml is compared against"),
                 Option("json", help: "print JSON"), state,
             ], operands: "NEW.yaml", operandCount: 1...1),
         CommandSpec(
@@ -383,7 +385,7 @@ package enum OptionTable {
                 preset is used.
                 """,
             options: [
-                config, input,
+                configOrFiles, input,
                 Option(
                     "until", "TIME",
                     help: "with files, ignore all events after this RFC 3339 time, or after the end of this date"),

@@ -1,5 +1,5 @@
 // The files that are embedded in the executable: the YAML files that a configuration selects by name, and the
-// configuration's JSON Schema.
+// configuration's JSON Schema and example.
 import Assets
 import Model
 
@@ -34,6 +34,11 @@ package enum PresetFiles: EmbeddedFiles {
 package enum ConfigurationSchema {
     package static let fileName = "rfmd.schema.json"
     package static var text: String { String(decoding: Assets.file(fileName) ?? [], as: UTF8.self) }
+}
+
+/// The configuration that the package installs.
+package enum ExampleConfiguration {
+    package static var text: String { String(decoding: Assets.file("rfmd.yaml") ?? [], as: UTF8.self) }
 }
 
 private let suffix = ".yaml"

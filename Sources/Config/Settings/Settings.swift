@@ -195,8 +195,8 @@ package struct BackupSettings: Sendable {
 }
 
 package struct SnapshotSettings: Sendable {
-    package var folder = Located(
-        "/var/lib/rfmd/snapshots", location: FileLocation(line: 1, column: 1), key: "snapshots.folder")
+    package static let defaultFolder = "/var/lib/rfmd/snapshots"
+    package var folder = Located(defaultFolder, location: FileLocation(line: 1, column: 1), key: "snapshots.folder")
     /// The interval between snapshots, in milliseconds.
     package var interval: Int64 = 300_000
     package var keep = 2

@@ -37,6 +37,11 @@ package struct SnapshotFolders: Sendable {
 
     // MARK: Finding
 
+    /// Whether any daemon has left a snapshot in the folder.
+    package static func hasSnapshots(in folder: String) -> Bool {
+        (Files.names(inFolder: folder) ?? []).contains { $0.hasSuffix(".snapshot") }
+    }
+
     /// The folders of the sets that were set aside.
     package var aside: [String] {
         (Files.names(inFolder: path) ?? []).filter { $0.hasPrefix("\(prefix).") && $0.hasSuffix(Self.suffix) }.sorted()

@@ -47,8 +47,8 @@ struct BacktestCommand {
         }
         var step = invocation.stepOnSameOrders(
             "paste a ladder into \(invocation.configPath), and then backtest it", "backtest")
-        // Without --config, a state file is checked against the rules stored in it.
-        if invocation.value("config") == nil, invocation.value("state") != nil {
+        // Without --config, a state file is checked against the rules stored in it, and event files find no shop.
+        if invocation.value("config") == nil, invocation.value("state") != nil || !invocation.operands.isEmpty {
             step.command += " --config \(invocation.configPath)"
         }
         return step

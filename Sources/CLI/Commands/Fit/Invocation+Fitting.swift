@@ -12,7 +12,8 @@ extension Invocation {
     /// Returns the configuration for reading event files. If --config is not given and the default file does not exist,
     /// returns a built-in configuration that reads rfmd's native event format and uses the preset `adaptive`.
     func configurationForFiles() throws -> Configuration {
-        lacksConfiguration ? .adaptive : try Configuration.load(configPath, usesTopics: false)
+        nameChoice(configPathForFiles, needsShop: false)
+        return try configPathForFiles.map { try Configuration.load($0, usesTopics: false) } ?? .adaptive
     }
 
     /// Returns the files to replay, after checking that they are readable.

@@ -43,8 +43,10 @@ enum ImportCommand {
         }
         // The default configuration is optional. It may be missing, or unreadable for this user.
         var configuration: Configuration?
-        let path = invocation.value("config") ?? OptionTable.defaultConfig
-        if invocation.value("config") != nil || access(path, R_OK) == 0 {
+        let path = needsBrokers ? invocation.configPath : invocation.configPathForFiles ?? OptionTable.defaultConfig
+        let hasFile = invocation.value("config") != nil || access(path, R_OK) == 0
+        invocation.nameChoice(hasFile ? path : nil, needsShop: needsBrokers)
+        if hasFile {
             configuration = try Configuration.load(path, usesTopics: needsBrokers)
             if needsBrokers { configuration = try configuration?.withEdits() }
         }

@@ -188,7 +188,7 @@ enum ServeCommand {
             lines += ["For a link to the cockpit, run:"]
         }
         lines += [
-            "  \(newLink)", "Other commands find this shop through that --config option, as in:",
+            "  \(newLink)", "Other commands find this shop from any folder through that --config option, as in:",
             "  \(invocation.suggestedCommand(["status"]))",
         ]
         if configuration.settings.receive.routes.isEmpty {

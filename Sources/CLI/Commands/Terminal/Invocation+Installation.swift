@@ -62,25 +62,4 @@ extension Invocation {
         }
         throw exit
     }
-
-    /// Says how to reach the shop that a command without --config was probably meant for. The package installs an
-    /// example as the default configuration, so the mistake is not evident.
-    func otherShopAdvice(unitsConfig: String? = UnitDefaults.configPath) -> String? {
-        let spec = OptionTable.commands.first { $0.name == command }
-        let namesItsSubject =
-            ["validate", "reload"].contains(command) && !operands.isEmpty
-            || command == "backup" && givenOptions.contains("verify")
-        guard spec?.options.contains(where: { $0.name == "config" }) == true, value("config") == nil,
-            !["serve", "explore"].contains(command), !namesItsSubject
-        else { return nil }
-        let local = OptionTable.defaultServeConfig
-        if !isSameFile(local, configPath), Files.contents(of: local)?.contains(/(?m)^data:/) == true {
-            return "For the shop in this folder, add --config \(local)"
-        }
-        if let unitsConfig, unitsConfig != configPath, !isSameFile(unitsConfig, configPath) {
-            return "For the shop that \(UnitDefaults.path) names, add --config \(ShellText.word(unitsConfig))"
-        }
-        guard !isForServeUnit, access(ServeUnit.folder, F_OK) == 0 else { return nil }
-        return "For the shop of \(ServeUnit.name).service, add --config \(ServeUnit.configPath)"
-    }
 }

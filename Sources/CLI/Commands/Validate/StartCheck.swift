@@ -26,8 +26,7 @@ enum StartCheck {
     /// whose brokers must not be contacted unasked.
     static func isInstalled(_ configuration: Configuration, at path: String) -> Bool {
         if !RunningService.all(.daemon, reading: path).isEmpty { return true }
-        let names = Files.names(inFolder: configuration.settings.snapshots.folder.value) ?? []
-        return names.contains { $0.hasSuffix(".snapshot") }
+        return SnapshotFolders.hasSnapshots(in: configuration.settings.snapshots.folder.value)
     }
 
     /// With `createsInputs`, an input's topic may be missing, because the caller is about to create it.
