@@ -56,6 +56,17 @@ extension BrokerTests {
             #expect(try text(file).contains("format: shopify\n") && !chosen.errorText.contains("guess"))
         }
 
+        @Test func anInstallationOnTheClusterIsNoticedAndAScriptGoesOn() throws {
+            let fixture = try DaemonFixture("init-second")
+            let (topic, name) = (fixture.inputs[0], "shop-\(UUID().uuidString.prefix(6))")
+            let first = try run(fixture, topic, "--name", name).0
+            #expect(first.status == 0 && !first.errorText.contains("already has"), "\(first.errorText)")
+            try fixture.cluster.create(["\(name).rfm.journal"], partitions: 1, configuration: [])
+            let (second, path) = try run(fixture, topic, "--name", name)
+            #expect(second.status == 0 && second.errorText.contains(/already\shas\san/), "\(second.errorText)")
+            #expect(try text(path).contains("group: \"\(name).rfmd\""))
+        }
+
         @Test func aCompactedTopicGoesThroughTheIntake() throws {
             let fixture = try DaemonFixture("init-compacted", createsInputs: false)
             try fixture.cluster.create(fixture.inputs, partitions: 1, configuration: [("cleanup.policy", "compact")])

@@ -8,6 +8,7 @@ import Settings
 import TestSupport
 import Testing
 import TextIO
+import Worker
 
 @testable import Commands
 @testable import Config
@@ -105,6 +106,7 @@ import TextIO
             (["--brokers", "127.0.0.1:1"], 1, "cannot connect to 127.0.0.1:1: Connection refused"),
             (["--brokers", "PLAINTEXT://127.0.0.1:1, [::1]:1"], 1, "cannot connect to"),
             (["--brokers", "a b"], 64, "--brokers: 'a b' is not"), (["--topic", "a/b"], 64, "--topic: 'a/b' contains"),
+            (["--name", "a/b"], 64, "--name: 'a/b' contains"),
             (["--format", "shopfy"], 64, "did you mean 'shopify'"),
             (["--zone", "London"], 64, "--zone: unknown time zone"),
             (["--currency", "pound"], 64, "--currency: 'POUND'"),
@@ -176,6 +178,23 @@ import TextIO
             #expect(result.status == 1 && lines.count <= 21)
             #expect(lines.last?.contains("run 'rfmd init --currency GBP'") == true, "\(result.errorText)")
         }
+    }
+
+    @Test func aNameGivesAnInstallationItsOwnGroupAndTopics() throws {
+        func load(_ text: String) throws -> Configuration {
+            try Configuration.load(text: text, file: "-", origin: .operatorFile)
+        }
+        func names(_ configuration: Configuration) -> [String] {
+            let (outputs, settings) = (configuration.outputs, configuration.settings)
+            let topics = outputs.allOutputs(ladders: configuration.possibleLadders, using: .all, hasIntake: true)
+            return topics.map(\.topic) + [outputs.alerts, Configuration.eventsTopic(settings), settings.kafka.group]
+        }
+        let text = try rfmd("init", "-", "--name", "staging").outputText
+        let (first, second) = (try load(rfmd("init", "-").outputText), try load(text))
+        #expect(names(second) == names(first).map { "staging.\($0)" })
+        #expect(second.settings.inputs.map(\.topic.value) == ["shop.events"])
+        let renamed = try load(text.replacing("\noutputs:\n", with: "\noutputs:\n  topics: { tier: crm.tiers }\n"))
+        #expect(renamed.outputs.topic(ofLadder: "tier") == "crm.tiers")
     }
 
     @Test func replaySuggestsAQueryOnceThereIsASnapshot() {

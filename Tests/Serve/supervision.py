@@ -1,7 +1,10 @@
 """How `rfmd serve` looks after its services: failed starts, reloads, systemd's notifications and the stop."""
 
 import json
+import os
+import pty
 import re
+import select
 import shutil
 import signal
 import socket
@@ -256,3 +259,19 @@ def test_a_command_without_a_configuration_finds_the_shop_in_its_folder(shop: Sh
     expect_words(shop.shell(f"cd {shop.folder} && rfmd reload"), "has applied the configuration")
     shop.stop()
     expect_words(shop.shell(f"cd {shop.folder} && rfmd status", status=1), f"rfmd is not running on {shop.data}")
+
+
+def test_a_recount_at_a_terminal_names_the_shop_and_asks(shop: Shop) -> None:
+    shop.start()
+    shop.stop()
+    ours, theirs = pty.openpty()
+    recount = f"recount --keep-orders <{os.ttyname(theirs)} 2>{os.ttyname(theirs)}"
+    os.write(ours, b"no\n")
+    expect(shop.rfmd(recount, status=1), "")
+    shown = b""
+    while select.select([ours], [], [], 0.5)[0]:
+        shown += os.read(ours, 4096)
+    expect_words(shown.decode(), f"This is the shop in {shop.data}", str(shop.config), "nothing was changed")
+    expect_words(shop.rfmd(f"{recount} --yes"), "deleted: ")
+    os.close(theirs)
+    os.close(ours)

@@ -18,7 +18,7 @@ enum RecountCommand {
         let configuration = try invocation.configuration()
         let recount = Recount(
             configuration, choices, spell: { invocation.suggestedCommand($0, operands: $1) },
-            confirm: { Prompt()?.agrees($0) ?? true })
+            confirm: invocation.agreesIfAsked)
         try recount.run()
         invocation.startStep(configuration.settings).show()
     }

@@ -61,7 +61,7 @@ extension OptionTable {
             saved first, and the command stops if that fails.
             """,
         options: [
-            config,
+            config, optionalYes,
             Option("accept-loss", help: "continue even if the inputs have lost records, or the backup fails"),
             Option("keep-orders", help: "keep the orders that the inputs no longer hold, such as imported ones"),
             Option("keep-merges", help: "keep the explicit merges, which is the default"),

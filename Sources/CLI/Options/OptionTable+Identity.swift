@@ -2,6 +2,7 @@
 
 extension OptionTable {
     static let yes = Option("yes", help: "do not ask for confirmation; required when not run from a terminal")
+    static let optionalYes = Option("yes", help: "do not ask for confirmation at a terminal")
 
     static let resume = CommandSpec(
         "resume", "let paused playbook actions continue", group: .operations,

@@ -153,6 +153,8 @@ package enum OptionTable {
                 Option("topic", "TOPIC", defaultText: "shop.events", help: "the topic with the shop's records"),
                 Option("format", "NAME", defaultText: "detected", help: "a built-in format, such as shopify"),
                 Option("create-topic", help: "create the topic if it does not exist"),
+                Option("name", "NAME", help: "give a second installation on the cluster its own group and topics"),
+                optionalYes,
                 Option("currency", "CODE", defaultText: "taken from the sampled records", help: "the shop's currency"),
                 Option("zone", "NAME", defaultText: "the system time zone", help: "the shop's time zone"),
                 Option(

@@ -40,24 +40,25 @@ extension Brokers {
 
 extension OutputTopics {
     /// Takes the topic names from `settings`, and uses the default name for each one that is not set.
-    package init(_ settings: [String: String], ladders: [String]) {
-        var ladderTopics: [String: String] = [:]
-        for ladder in ladders { ladderTopics[ladder] = settings[ladder] }
+    package init(_ settings: OutputSettings, ladders: [String]) {
+        func prefixed(_ name: String) -> String { settings.prefix.map { "\($0).\(name)" } ?? name }
+        func name(_ key: String, or standard: String) -> String { settings.topics[key]?.value ?? prefixed(standard) }
         self.init(
-            ladders: ladderTopics, warnings: settings["warnings"] ?? "rfm.churn-warnings",
-            deadLetters: settings["dead_letters"] ?? "rfm.dead-letters", journal: settings["journal"] ?? "rfm.journal",
-            versions: settings["versions"] ?? "rfm.versions")
-        if let name = settings["downgrades"] { downgrades = name }
-        if let name = settings["tags"], !ladders.contains("tags") { tags = name }
-        if let name = settings["actions"], !ladders.contains("actions") { actions = name }
-        if let name = settings["trials"], !ladders.contains("trials") { trials = name }
-        if let name = settings["identity"], !ladders.contains("identity") { identity = name }
-        if let name = settings["requests"], !ladders.contains("requests") { requests = name }
-        if let name = settings["relay"], !ladders.contains("relay") { relay = name }
-        if let name = settings["erased"], !ladders.contains("erased") { erased = name }
-        if let name = settings["profiles"], !ladders.contains("profiles") { profiles = name }
-        if let name = settings["events"] { events = name }
-        if let name = settings["intake"] { intake = name }
-        if let name = settings["alerts"], !ladders.contains("alerts") { alerts = name }
+            ladders: [:], warnings: name("warnings", or: "rfm.churn-warnings"),
+            deadLetters: name("dead_letters", or: "rfm.dead-letters"), journal: name("journal", or: "rfm.journal"),
+            versions: name("versions", or: "rfm.versions"))
+        for ladder in Set(ladders) { self.ladders[ladder] = name(ladder, or: topic(ofLadder: ladder)) }
+        downgrades = name("downgrades", or: downgrades)
+        events = name("events", or: events)
+        intake = name("intake", or: intake)
+        // If a ladder has one of these names, the key belongs to the ladder.
+        let others: [String: WritableKeyPath<OutputTopics, String>] = [
+            "tags": \.tags, "actions": \.actions, "trials": \.trials, "identity": \.identity, "requests": \.requests,
+            "relay": \.relay, "erased": \.erased, "profiles": \.profiles, "alerts": \.alerts,
+        ]
+        for (key, output) in others {
+            let standard = self[keyPath: output]
+            self[keyPath: output] = ladders.contains(key) ? prefixed(standard) : name(key, or: standard)
+        }
     }
 }

@@ -38,7 +38,7 @@ extension Settings {
 
     /// The name of the requests topic, or nil if there is none.
     var requestsTopic: String? {
-        routesCustomers ? OutputTopics(outputs.topics.mapValues(\.value), ladders: []).requests : nil
+        routesCustomers ? OutputTopics(outputs, ladders: []).requests : nil
     }
 }
 

@@ -77,11 +77,11 @@ extension Configuration {
 
     /// The names of the topics that rfmd writes.
     package var outputs: OutputTopics {
-        OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: editableLadders)
+        OutputTopics(settings.outputs, ladders: editableLadders)
     }
 
     package static func eventsTopic(_ settings: Settings) -> String {
-        settings.outputs.topics["events"]?.value ?? "rfm.events"
+        OutputTopics(settings.outputs, ladders: []).events
     }
 
     /// The topics of the payment providers and trackers, if another input is a shop's.

@@ -115,7 +115,7 @@ struct ConfigurationValidator {
             "erased", "profiles",
         ]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
-        let outputs = OutputTopics(settings.outputs.topics.mapValues(\.value), ladders: ladders.map(\.name))
+        let outputs = OutputTopics(settings.outputs, ladders: ladders.map(\.name))
         let alerts = settings.usesAlerts ? [(key: "alerts", topic: outputs.alerts)] : []
         let enabled = settings.identityOutputs.union(settings.outputs.writesProfiles ? .profiles : [])
         let own = (outputs.allOutputs(ladders: [], using: enabled, hasIntake: hasIntake) + alerts).map(\.key)

@@ -68,6 +68,7 @@ struct ReloadRule: Sendable {
         restart("cockpit.uploads", [.daemon, .cockpit]) { $0.settings.cockpit.uploads },
         restart("outputs.topics", [.daemon], when: { $0.renamesTopicOfDaemon }),
         restart("outputs.topics", [.sender], when: { $0.renamesTopicOfSender }),
+        restart("outputs.prefix", [.daemon, .cockpit, .sender]) { $0.settings.outputs.prefix },
         restart("outputs.format", [.daemon]) { $0.settings.outputs.format },
         restart("snapshots.every", [.daemon]) { $0.settings.snapshots.interval },
         restart("snapshots.keep", [.daemon]) { $0.settings.snapshots.keep },
@@ -153,7 +154,7 @@ extension ReloadRule.Change {
 
     fileprivate var adviceOnStateNames: String? {
         guard alters({ [$0.settings.kafka.group, $0.outputs.journal, $0.outputs.versions] }) else { return nil }
-        return "a restart would not find the state under the new kafka.group or outputs.topics: revert them, or take "
+        return "a restart would not find the state under the new kafka.group or topic names: revert them, or take "
             + "the state along as docs/tasks/move.md describes"
     }
 

@@ -178,6 +178,8 @@ package struct OutputSettings: Sendable {
     /// The configured topic names, keyed by the name of a ladder or of another output, such as `warnings`,
     /// `dead_letters` or `journal`.
     package var topics: [String: Located<String>] = [:]
+    /// The name that precedes the default name of each topic, as in `staging.rfm.journal`.
+    package var prefix: String?
     package var format = Format.structured
     package var writesProfiles = false
 }

@@ -81,7 +81,8 @@ package struct Recount {
         let isResumed = hasKeptFile && !choices.isFromScratch
         try client.ask(deletion.awaitEmptyGroup())
         if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
-        if !hasBegun { try confirmLossOfHeldActions() }
+        if !hasBegun { try warnOfHeldActions() }
+        try confirmDeletion(inputs)
         let kept = isResumed ? nil : TemporaryPath(keptPath)
         let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
         // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
@@ -131,14 +132,21 @@ package struct Recount {
     }
 
     /// A recount forgets all waits. While orders may be missing, these are the win-backs of the whole outage.
-    private func confirmLossOfHeldActions() throws {
+    private func warnOfHeldActions() throws {
         guard configuration.settings.contact.waitsForOrders != nil, mayHavePlaybooks,
             try IntakeTopic(name: outputs.intake, client: client).sourceWatch(configuration).areActionsHeld
         else { return }
         printError(
             "warning: actions are waiting for missing orders, and a recount drops them, so those customers get no win-back. "
                 + "To keep them, first start rfmd, do what 'rfmd status' says, and recount once they have gone out.\n")
-        if !confirm("Recount now?") { throw TextFailure(text: "nothing was changed") }
+    }
+
+    private func confirmDeletion(_ inputs: RecountInputs) throws(TextFailure) {
+        var owner = configuration.stateOwner
+        if !client.isEmbedded && inputs.hasState && inputs.snapshotTime == nil {
+            owner += "\nIts snapshots are not in snapshots.folder, so the state may belong to another installation."
+        }
+        if !confirm("\(owner)\nDelete its state, and recount?") { throw TextFailure(text: "nothing was changed") }
     }
 
     private func printOutlook(correctsSubscribers: Bool) {

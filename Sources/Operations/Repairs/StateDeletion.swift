@@ -127,6 +127,12 @@ package struct StateDeletion {
 }
 
 extension Configuration {
+    /// A sentence that says whose state a command is about to delete.
+    package var stateOwner: String {
+        let place = settings.data == nil ? "of the group '\(settings.kafka.group)' at" : "in"
+        return "This is the shop \(place) \(settings.address), configured by \(absolutePath(settings.file))."
+    }
+
     /// A stopped instance is a static member, which remains in its group for this long.
     package var sessionTimeoutMilliseconds: Int64 {
         settings.kafka.properties.last { $0.name == "session.timeout.ms" }.flatMap { Int64($0.value.value) } ?? 45_000

@@ -65,7 +65,7 @@ enum RestoreCommand {
         }
         try restore.checkLosses()
         try files.checkServicesAreStopped()
-        try invocation.confirm("Restore this backup?")
+        try invocation.confirm("\(configuration.stateOwner)\nRestore this backup?")
         let prompt = invocation.flags.contains("yes") ? nil : Prompt()
         for credential in files.doubtfulAccess {
             if keepsAccess || prompt?.agrees("Should the \(credential) still have access?") == true {

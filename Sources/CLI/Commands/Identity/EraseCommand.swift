@@ -11,6 +11,7 @@ import Offline
 import Options
 import Processes
 import Queries
+import Repairs
 import TextIO
 import Worker
 
@@ -57,7 +58,8 @@ struct EraseCommand {
             printError(noteAboutUnknownID)
         }
         try invocation.confirm(
-            "Erase the person with \(ids.count == 1 ? "the id" : "the ids") \(IDText.list(ids)) permanently?")
+            "\(configuration.stateOwner)\n"
+                + "Erase the person with \(ids.count == 1 ? "the id" : "the ids") \(IDText.list(ids)) permanently?")
         try topics.request("erase", about: id, members: "\"person\":true")
         guard let erasure = try topics.erased()[Array(id.utf8)], erasure.returnedAt == nil else {
             throw TextFailure(

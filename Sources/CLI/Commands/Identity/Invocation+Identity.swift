@@ -23,10 +23,12 @@ extension Invocation {
 
     /// Returns only if --yes was given or the user agrees.
     func confirm(_ question: String, risk: String = "this cannot be undone") throws {
-        if flags.contains("yes") { return }
-        guard let prompt = Prompt() else {
+        if !flags.contains("yes") && Prompt() == nil {
             throw usageError("\(risk), and there is no terminal for a confirmation prompt: add --yes")
         }
-        if !prompt.agrees(question) { throw failure("nothing was changed") }
+        if !agreesIfAsked(question) { throw failure("nothing was changed") }
     }
+
+    /// Asks only at a terminal and without --yes, and otherwise returns true.
+    func agreesIfAsked(_ question: String) -> Bool { flags.contains("yes") || Prompt()?.agrees(question) ?? true }
 }

@@ -37,6 +37,7 @@ enum InitCommand {
             zone: invocation.value("zone") ?? ZoneLoader.machineZone,
             chosenCurrency: invocation.value("currency")?.uppercased(),
             chosenFormat: invocation.value("format"), schemaPath: installedSchema())
+        draft.name = invocation.value("name")
         let configuration = try load(draft, invocation)
         draft.receivesOptOuts =
             draft.webhookSetup != nil && configuration.settings.inputs[0].supplies(consent: "marketing")
@@ -46,6 +47,12 @@ enum InitCommand {
         draft.exportedNames = try names(inExports: invocation.all("export"))
         if invocation.value("brokers") != nil {
             let sample = try TopicSample.read(configuration, createsTopic: invocation.flags.contains("create-topic"))
+            if sample.hasInstallation {
+                printError(TextTable.wrapped(draft.takeoverWarning, indent: 0) + "\n")
+                guard invocation.agreesIfAsked("Is this configuration for the existing installation?") else {
+                    throw invocation.failure("no configuration was written")
+                }
+            }
             (draft.isCompacted, createdTopic) = (sample.isCompacted, sample.isNew)
             draft.detection = try FormatDetection(
                 sample, currency: configuration.settings.money.currency.value, zone: draft.zone,
@@ -66,7 +73,7 @@ enum InitCommand {
                 + "before the first start, or write the file again with an option such as --format shopify."
             printError(TextTable.wrapped(warning, indent: 0) + "\n")
         }
-        NextStep.print(nextSteps(draft, path: file.path ?? NewConfigurationFile.defaultName))
+        NextStep.print(draft.nextSteps(path: file.path ?? NewConfigurationFile.defaultName))
     }
 
     /// Returns the well-known customer attributes and order dimensions found in these files or folders, or nil if there
@@ -88,7 +95,7 @@ enum InitCommand {
     private static func load(_ draft: ConfigurationDraft, _ invocation: Invocation) throws -> Configuration {
         let options = [
             "kafka.bootstrap": "--brokers", "inputs[0].topic": "--topic", "time.zone": "--zone",
-            "money.currency": "--currency",
+            "money.currency": "--currency", "outputs.prefix": "--name", "kafka.group": "--name",
         ]
         do throws(SettingsProblems) {
             return try Configuration.load(
@@ -99,23 +106,6 @@ enum InitCommand {
             }
             throw invocation.usageError(lines.joined(separator: "\nrfmd init: "))
         }
-    }
-
-    private static func nextSteps(_ draft: ConfigurationDraft, path: String) -> String {
-        let config = "--config \(ShellText.word(path))"
-        let check = "rfmd validate \(config) --topic \(ShellText.word(draft.topic))"
-        if draft.needsMapping { return "edit \(path), and check how the records are read with:\n  \(check)" }
-        var steps = ["rfmd run \(config)", "rfmd import orders.csv \(config) --send --fit", "rfmd cockpit \(config)"]
-        var actions = "start the daemon. Then, in another terminal, import your order history and start the cockpit:"
-        if draft.webhookSetup != nil {
-            steps.insert("rfmd receive \(config)", at: 1)
-            actions.replace("in another terminal,", with: "in other terminals, receive the webhooks,")
-        }
-        if draft.hasRecords {
-            steps.insert(check, at: 0)
-            actions = "check how the records are read, and \(actions)"
-        }
-        return ([TextTable.wrapped(actions, indent: 6)] + steps).joined(separator: "\n  ")
     }
 
     /// Returns the path of the JSON Schema that was installed with this executable, if there is one.

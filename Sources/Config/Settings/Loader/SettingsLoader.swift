@@ -260,6 +260,7 @@ package enum SettingsLoader {
         if var topics = section.section("topics") {
             for key in topics.names { outputs.topics[key] = topics.checked(key, KafkaNames.topicProblem) }
         }
+        outputs.prefix = section.checked("prefix", KafkaNames.prefixProblem)?.value
         outputs.format = section.choice("format", OutputSettings.Format.self) ?? .structured
         outputs.writesProfiles = section.flag("profiles") ?? false
         section.finish()

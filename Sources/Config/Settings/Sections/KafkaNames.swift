@@ -13,6 +13,9 @@ package enum KafkaNames {
     /// number and a digest together identify a member of the consumer group.
     static func instanceProblem(_ name: String) -> String? { problem(name, maxLength: 200) }
 
+    /// Validates the prefix of topic names, which must leave room for the rest of each name.
+    static func prefixProblem(_ name: String) -> String? { problem(name, maxLength: 100) }
+
     private static func problem(_ name: String, maxLength: Int) -> String? {
         if !name.unicodeScalars.allSatisfy(isAllowed) {
             return "'\(name)' contains characters other than a-z, A-Z, 0-9, '.', '_' and '-'"

@@ -11,6 +11,8 @@ package struct ConfigurationDraft {
     package var brokers: String
     package var topic: String
     package var zone: String
+    /// The value of --name, which gives the installation its own consumer group and topics.
+    package var name: String?
     /// The value of --currency.
     package var chosenCurrency: String?
     /// The value of --format.
@@ -85,6 +87,13 @@ package struct ConfigurationDraft {
             "", "kafka:", "  bootstrap: \(YAMLText.quoted(brokers))",
             "  # properties: { security.protocol: ssl }   # TLS and passwords: docs/tasks/secure.md",
         ]
+        if let name {
+            lines += [
+                "  group: \(YAMLText.quoted("\(name).rfmd"))",
+                "", "# The group and this prefix of rfmd's topics keep the installation apart from others.",
+                "outputs:", "  prefix: \(YAMLText.quoted(name))",
+            ]
+        }
         if case .needsRegistry? = detection {
             lines += [
                 "", "# These records need a schema registry.",
@@ -217,6 +226,30 @@ package struct ConfigurationDraft {
         return setup.instructions(secret: "\(secret), saved as \(state.stem)-\(name).secret with mode 600")
             + "This command \(setup.isSecretIssued ? "asks for" : "generates") the secret, and saves it:\n"
             + "  rfmd add source \(name) --config \(ShellText.word(configPath))\n"
+    }
+
+    package func nextSteps(path: String) -> String {
+        let config = "--config \(ShellText.word(path))"
+        let check = "rfmd validate \(config) --topic \(ShellText.word(topic))"
+        if needsMapping { return "edit \(path), and check how the records are read with:\n  \(check)" }
+        var steps = ["rfmd run \(config)", "rfmd import orders.csv \(config) --send --fit", "rfmd cockpit \(config)"]
+        var actions = "start the daemon. Then, in another terminal, import your order history and start the cockpit:"
+        if webhookSetup != nil {
+            steps.insert("rfmd receive \(config)", at: 1)
+            actions.replace("in another terminal,", with: "in other terminals, receive the webhooks,")
+        }
+        if hasRecords {
+            steps.insert(check, at: 0)
+            actions = "check how the records are read, and \(actions)"
+        }
+        return ([TextTable.wrapped(actions, indent: 6)] + steps).joined(separator: "\n  ")
+    }
+
+    /// The warning for a cluster that already has this draft's journal.
+    package var takeoverWarning: String {
+        "warning: \(brokers) already has an installation of rfmd\(name.map { " named '\($0)'" } ?? ""). This "
+            + "configuration shares its customers and its topics. For a separate installation, write the "
+            + "configuration with a new name, as in 'rfmd init --name NAME'."
     }
 
     private var formatFindings: [String] {

@@ -14,6 +14,8 @@ package struct TopicSample {
     package var isCompacted = false
     /// Whether the topic was created just now.
     package var isNew = false
+    /// Whether the cluster already has the journal that the configuration would use.
+    package var hasInstallation = false
 
     private static let maxRecords = 1_000
     private static let minRecordsPerPartition = 50
@@ -51,14 +53,16 @@ package struct TopicSample {
             let admin = try client.admin()
             defer { admin.close() }
             let topics = try admin.topics()
+            let hasInstallation = topics[configuration.outputs.journal] != nil
             if let partitions = topics[topic] {
                 return TopicSample(
                     records: try latestRecords(of: topic, partitions: partitions, client),
-                    isCompacted: try admin.configuration(of: topic)["cleanup.policy"]?.contains("compact") == true)
+                    isCompacted: try admin.configuration(of: topic)["cleanup.policy"]?.contains("compact") == true,
+                    hasInstallation: hasInstallation)
             }
             if createsTopic {
                 try create(topic, partitions: TopicPreparation.defaultPartitions, nil, admin)
-                return TopicSample(isNew: true)
+                return TopicSample(isNew: true, hasInstallation: hasInstallation)
             }
             let others = topics.keys.filter { !$0.hasPrefix("__") }.sorted()
             hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? "."
