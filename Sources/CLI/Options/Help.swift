@@ -111,7 +111,7 @@ package enum Help {
             .SH FILES
             .TP
             .I \(OptionTable.defaultConfig)
-            The default configuration file.
+            The configuration file that commands try first.
             .TP
             .I /var/lib/rfmd/snapshots
             The default folder for snapshots.

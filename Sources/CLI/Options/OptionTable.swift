@@ -1,18 +1,6 @@
 // The table of all commands and options. The parser, --help, the man page and the completions are built from it.
 
 package enum OptionTable {
-    package static let defaultConfig = "/etc/rfmd/rfmd.yaml"
-
-    /// Returns the option that names the configuration file. Only the default and the help text vary between commands.
-    static func configOption(
-        defaultText: String? = nil, help: String = "the configuration file"
-    ) -> Option {
-        Option("config", "FILE", letter: "c", defaultText: defaultText, help: help)
-    }
-
-    static let foundConfig = "\(defaultConfig) if in use, or else ./rfmd.yaml, or that of rfmd-serve.service"
-    static let config = configOption(defaultText: foundConfig)
-    private static let configOrFiles = configOption(defaultText: "\(foundConfig); with files, only the first")
     private static let state = Option(
         "state", "FILE",
         help:
@@ -272,8 +260,7 @@ package enum OptionTable {
                 the 'adaptive' preset is used.
                 """,
             options: [
-                config,
-                input,
+                configOrFiles, input,
                 Option("fit", "FILE", help: "use this fit, written by 'rfmd fit --output FILE'"),
                 Option(
                     "topic", "TOPIC", help: "read this topic from its beginning to its current end; may be repeated"),

@@ -88,7 +88,7 @@ struct ValidateCommand {
         var step = daemonStep(configuration, invocation)
         if let sample, sample != "-" {
             let command = invocation.suggestedCommand(
-                ["explore"], keeping: ["config", "input"], operands: [sample])
+                ["explore", "--config", path], keeping: ["input"], operands: [sample])
             step = NextStep("see these customers in the cockpit", command)
         }
         NextStep("if the records are read as you expect, \(step.purpose)", step.command).show()
