@@ -8,6 +8,7 @@ import Settings
 import TestSupport
 import Testing
 import TextIO
+import Webhooks
 import Worker
 
 @testable import Commands
