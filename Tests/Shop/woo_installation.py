@@ -26,6 +26,7 @@ class WooInstallation(ServedInstallation):
         # The page's commands that the story has not run yet.
         self.commands = [
             line for blocks in steps for language, text in blocks if language == "sh" for line in text.splitlines()]
+        self.has_missed_webhooks = False
         self.clock = Clock(folder)
         self.set_clock("06:00")
         self.environment |= self.clock.environment
@@ -71,6 +72,7 @@ class WooInstallation(ServedInstallation):
         self.report.begin(f"{time_of_day} {step}")
         self.services["serve"].stop(how)
         self.set_clock(time_of_day)
+        self.has_missed_webhooks = True
         self.services["serve"].start()
         self.settle()
 
