@@ -47,7 +47,8 @@ extension OutputTopics {
             ladders: [:], warnings: name("warnings", or: "rfm.churn-warnings"),
             deadLetters: name("dead_letters", or: "rfm.dead-letters"), journal: name("journal", or: "rfm.journal"),
             versions: name("versions", or: "rfm.versions"))
-        for ladder in Set(ladders) { self.ladders[ladder] = name(ladder, or: topic(ofLadder: ladder)) }
+        ladderPrefix = prefixed("")
+        for ladder in ladders { self.ladders[ladder] = settings.topics[ladder]?.value }
         downgrades = name("downgrades", or: downgrades)
         events = name("events", or: events)
         intake = name("intake", or: intake)

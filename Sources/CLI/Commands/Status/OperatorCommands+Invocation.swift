@@ -17,11 +17,8 @@ extension OperatorCommands {
 
     init(_ invocation: Invocation, _ settings: Settings) {
         let installation = invocation.installation(settings)
-        self.init(program: Self.thisProgram, configPath: nil)
+        self.init(program: Self.thisProgram, configPath: invocation.absoluteConfigPath)
         isServe = installation.isServe
-        // `rfmd serve` has a default file of its own.
-        let isDefault = invocation.configPath == OptionTable.defaultConfig && !isServe
-        configPath = isDefault ? nil : invocation.absoluteConfigPath
         if installation.unit == nil { return }
         let enabled = Files.names(inFolder: "/etc/systemd/system/multi-user.target.wants") ?? []
         useService(

@@ -5,6 +5,8 @@ import Rules
 
 package struct OutputTopics: Sendable {
     package var ladders: [String: String]
+    /// Begins the default topic of a ladder, including one that an earlier or later version of the rules has.
+    package var ladderPrefix = ""
     package var warnings: String
     /// The topic for pending and withdrawn downgrades. A downgrade to a worse segment is pending during the ladder's
     /// grace period, so the topic is used only if a ladder has such a period.
@@ -50,7 +52,7 @@ package struct OutputTopics: Sendable {
     }
 
     /// Returns the topic for a ladder's changes. A ladder that is not in `ladders` uses `rfm.NAME-changes`.
-    package func topic(ofLadder name: String) -> String { ladders[name] ?? "rfm.\(name)-changes" }
+    package func topic(ofLadder name: String) -> String { ladders[name] ?? "\(ladderPrefix)rfm.\(name)-changes" }
 
     /// Returns every output that carries events, with its key in `outputs.topics`. Topic creation, transactions,
     /// recovery, reload and the cockpit's initial load all derive their lists from it.
