@@ -85,39 +85,17 @@ package struct Recount {
         try confirmDeletion(inputs)
         let kept = isResumed ? nil : TemporaryPath(keptPath)
         let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
-        // Nothing has changed so far. Kafka refuses to delete a group that has members, which protects a daemon that
-        // has just started. If a later step fails, the command can safely be run again.
-        try client.ask(deletion.deleteConsumerGroups())
-        printOut("deleted: the record of how far '\(client.group)' has read its inputs\n")
-        try BackupFolder(configuration.settings).noteRecount()
-        if restore == nil {
-            close(open(scratchMarkPath(inputs), O_WRONLY | O_CREAT | O_CLOEXEC, 0o600))
-        } else {
-            kept?.keep()
-            try versions?.write([RestoreMarker.record(group: client.group, isSet: true)])
-        }
-        if !losses.aliases.isEmpty || configuration.mayKeepContacts {
-            try versions?.prepareRecount(configuration, aliases: losses.aliases)
-        }
-        printOut(losses.commands(spell))
-        let keepsMerges = !losses.keptMerges.isEmpty
-        if keepsMerges { try losses.requestMergesAgain(client, in: outputs.requests) }
-        let deletesProfiles = try movesProfiles()
-        if deletesProfiles { try deletion.deleteTopics([outputs.profiles]) }
-        let topics = stateTopics(includingRequests: losses.ownsTopics)
-        try deletion.deleteTopics(topics.filter { !keepsMerges || $0 != outputs.requests })
-        // A restore replaces the snapshots itself, once it has set its marker.
-        if restore == nil { try deletion.setSnapshotsAside() }
-        // This step comes last, because the daemon may resume from the old state if the recount is interrupted.
-        try client.ask(deletion.supersedeDeadLetters())
-        try restore?()
-        // This record also voids the profile markers before it.
-        if isRestoring || deletesProfiles {
-            try versions?.write([RestoreMarker.record(group: client.group, isSet: false)])
-        }
-        deletion.deleteKeptFiles()
-        // Either the former input's orders are gone, or the new state says that it outlives its inputs.
-        ReplacedInputNote(configuration.settings).remove()
+        var steps = RecountSteps(outputs)
+        steps.hasIntake = !configuration.sources.isEmpty
+        steps.ownsRequests = losses.ownsTopics
+        steps.keepsMerges = !losses.keptMerges.isEmpty
+        steps.deletesProfiles = try movesProfiles()
+        steps.isMarked = isRestoring
+        let ports = LiveRecountPorts(
+            deletion: deletion, versions: versions, losses: losses, kept: kept, scratchMark: scratchMarkPath(inputs),
+            spell: spell)
+        // Nothing has changed so far.
+        try steps.run(ports, restore: restore)
         printOutlook(correctsSubscribers: restore != nil)
     }
 
@@ -232,14 +210,6 @@ package struct Recount {
             let ports = try LiveRestorePorts(configuration)
             try ports.run(plan(ports))
         }
-    }
-
-    /// The topic of erased ids is never deleted, because erased customers would reappear when the inputs are read again.
-    private func stateTopics(includingRequests: Bool) -> [String] {
-        // Without an intake, topics with the other names may belong to another application.
-        if configuration.sources.isEmpty { return [outputs.journal] }
-        return [outputs.journal, outputs.events, outputs.intake]
-            + (includingRequests ? [outputs.requests, outputs.relay] : [])
     }
 
     /// Returns true if the partition count changes, which would put a key of the profiles topic into two partitions.

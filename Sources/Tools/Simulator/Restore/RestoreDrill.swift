@@ -124,7 +124,7 @@ final class RestoreDrill {
             restores.append(RestoreAttempt(world, isBlind: false, isLossy: false))
             var ports = command
             if random.one(in: 2) { ports.onDeletion = { [self] in faults.startDaemons() } }
-            try ports.recount(from: file) {
+            try ports.recount(from: file) { [self] in
                 (hasPlanned, restores[restores.count - 1].lostIDs) = (true, world.customersOfDeletedRecords)
             }
         }

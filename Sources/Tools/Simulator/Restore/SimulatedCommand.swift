@@ -115,23 +115,18 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
 
     /// Deletes the state, and restores the result of `reduceState`. The requests stay, in place of the merges that the
     /// command sends again. `onPlan` is called once it is settled where the inputs begin.
-    func recount(from file: [UInt8], onPlan: () -> Void) throws {
-        let topics = World.outputs
-        try deleteConsumerGroups()
-        let writer = RecordWriter(try sink("recount"))
-        let marker = RestoreMarker.record(group: World.group, isSet: true)
-        try writer.add(CopiedRecord(key: marker.key, value: marker.value), to: topics.versions)
-        try writer.commit()
+    func recount(from file: [UInt8], onPlan: @escaping () -> Void) throws {
         // No daemon is started yet. Unlike a real one, it would join the group before it sees the marker, and a
         // succession of them could keep the restore waiting for ever.
         var quiet = self
         quiet.onDeletion = {}
-        try quiet.deleteTopics([topics.journal, topics.events, topics.intake, topics.relay])
-        var options = options
-        options.isRecount = true
-        let restore = try Restore(options, self, open: Self.opener(file))
-        onPlan()
-        try restore.run(self)
+        try RecountSteps(World.outputs).run(quiet) {
+            var options = options
+            options.isRecount = true
+            let restore = try Restore(options, self, open: Self.opener(file))
+            onPlan()
+            try restore.run(self)
+        }
     }
 
     func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
@@ -186,4 +181,20 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         if !process.isDead { world.disk.wipe() }
         return (SlowSnapshotStorage(process.makeStorage(), world, process), .memory)
     }
+}
+
+/// The drill keeps the reduced backup in memory, and replays no dead letter, so some steps have nothing to do.
+extension SimulatedCommand: RecountPorts {
+    func setRestoreMarker(_ isSet: Bool) throws {
+        let writer = RecordWriter(try sink("recount"))
+        let marker = RestoreMarker.record(group: World.group, isSet: isSet)
+        try writer.add(CopiedRecord(key: marker.key, value: marker.value), to: World.outputs.versions)
+        try writer.commit()
+    }
+
+    func setSnapshotsAside() throws { _ = try resetSnapshots() }
+    func noteBeginning(hasRestore: Bool) {}
+    func carryOver() {}
+    func supersedeDeadLetters() {}
+    func noteEnd() {}
 }
