@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from inboxes import ask
 from processes import request
-from served_shop import Shop, expect, expect_words
+from served_shop import WELCOME, Shop, expect, expect_words
 from supervision import await_retry, start_without
 from undo import await_rules, publish
 from uploader import Uploader, start_with_uploads
@@ -99,3 +99,14 @@ def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
     shop.configure(destinations=[new])
     shop.rfmd("reload")
     assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")
+
+
+def test_no_destination_is_removed_while_the_daemon_is_down(shop: Shop) -> None:
+    shop.settings["cockpit"] |= {"editing": True}
+    with socket.socket() as taken:
+        taken.bind(("127.0.0.1", shop.ports["daemon"]))
+        shop.configure()
+        shop.launch()
+        shop.await_log(WELCOME)
+        shop.configure(destinations=[shop.destination("sales", shop.crm)])
+        expect_words(shop.rfmd("reload", status=1), "a campaign may need the destination 'crm'")

@@ -1,4 +1,5 @@
-// The table that says, for each key of the configuration, whether a reload applies it. A test fails if a key is missing.
+// The table that says, for each key of the configuration, whether a reload applies it. A new key in a section that is
+// listed whole gets its rule, and for any other, a test fails until it is here.
 // docs/tasks/change-the-configuration.md explains it to operators.
 import Codec
 import Intake

@@ -94,6 +94,13 @@ final class AcceptedConfiguration {
             if services.receiver.problem == nil { _ = try next.receiveRoutes() }
             if services.sender.problem == nil { _ = try next.destinations() }
         } catch { return [error.text] }
+        // A start never refuses to end a campaign, and only a daemon that runs knows which ones there are.
+        let kept = next.settings.destinations.map(\.name.value)
+        if !services.daemon.isRunning, current.settings.cockpit.allowsEditing,
+            let gone = current.settings.destinations.map(\.name.value).first(where: { !kept.contains($0) })
+        {
+            return ["a campaign may need the destination '\(gone)': keep it until the daemon runs again"]
+        }
         return next.reloadProblems(of: others.filter(\.isRunning).map(\.name), after: current)
     }
 

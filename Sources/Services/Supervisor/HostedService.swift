@@ -84,7 +84,7 @@ final class HostedService: Sendable {
     private func end(with code: Int32) {
         logger.flush()
         board.withdraw(name)
-        state.withLock { state in
+        let unanswered = state.withLock { state in
             state.phase = code == ExitCode.success ? .off : .failed(reason: state.status)
             if code != ExitCode.success {
                 state.isRestarting = false
@@ -92,7 +92,9 @@ final class HostedService: Sendable {
                 state.retryAt = code == ExitCode.configuration ? .max : TrustedClock.monotonic() + state.retryDelay
                 state.retryDelay = min(2 * state.retryDelay, Self.retryDelays.upperBound)
             }
+            return exchange(&state.reloads, with: [])
         }
+        for request in unanswered { request.respond("the \(name) has stopped: \(status)") }
     }
 
     /// Also forgets a failure, because the service is no longer wanted.
