@@ -183,9 +183,9 @@ let package = Package(
         library(
             "Operations/ImportSending",
             [
-                "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Intake", "Tables", "Import",
-                "Worker", "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup",
-                "Offline", "Folders", "Topics", "DeadLetters", "Refits",
+                "Model", "Rules", "Engine", "Codec", "Threads", "TextIO", "Intake", "Tables", "Import", "Worker",
+                "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup", "Offline",
+                "Folders", "Topics", "DeadLetters", "Refits",
             ]),
         library(
             "Operations/Setup",

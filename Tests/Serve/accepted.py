@@ -104,8 +104,8 @@ def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
 def test_no_destination_is_removed_while_the_daemon_is_down(shop: Shop) -> None:
     shop.settings["cockpit"] |= {"editing": True}
     with socket.socket() as taken:
-        taken.bind(("127.0.0.1", shop.ports["daemon"]))
-        shop.configure()
+        taken.bind(("127.0.0.1", 0))
+        shop.configure(http={"listen": f"127.0.0.1:{taken.getsockname()[1]}"})
         shop.launch()
         shop.await_log(WELCOME)
         shop.configure(destinations=[shop.destination("sales", shop.crm)])

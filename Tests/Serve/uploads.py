@@ -233,6 +233,8 @@ def guests_in_an_import_by_root(shop: Shop) -> None:
     """Only root can run this. The cockpit's folder belongs to another user, as it does under systemd."""
     shop.start()
     os.chown(shop.data / "cockpit", 65_534, 65_534)
+    for folder in shop.folder, shop.disk.path, shop.data:
+        folder.chmod(0o711)
     (shop.folder / "week.csv").write_text(WEEK + "4,,2026-03-04,7.25\n")
     shop.rfmd(f"import --send {shop.folder}/week.csv")
     store = shop.data / "cockpit/uploads.db"
@@ -240,6 +242,10 @@ def guests_in_an_import_by_root(shop: Shop) -> None:
     expect({path.stat().st_uid for path in store.parent.glob("uploads.db*")}, {65_534})
     with closing(sqlite3.connect(store)) as database:
         expect(database.execute("SELECT sum(count), sum(amount) FROM guests").fetchone(), (1, 725))
+    store.unlink()
+    store.symlink_to(shop.folder / "only-for-root")
+    expect_words(shop.rfmd(f"import --send {shop.folder}/week.csv"), "will not show the revenue")
+    assert not (shop.folder / "only-for-root").exists(), "root has followed the other user's link"
 
 
 def test_a_damaged_record_of_uploads_stops_no_upload(shop: Shop) -> None:

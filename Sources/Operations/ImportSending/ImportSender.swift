@@ -5,7 +5,6 @@
 import Codec
 import Config
 import DeadLetters
-import Disk
 import Folders
 import Glibc
 import History
@@ -179,14 +178,21 @@ package struct ImportSender {
         var folder = stat()
         let isVisible = stat(cockpit.folder.value, &folder) == 0
         if !isVisible && errno == ENOENT { return "" }
-        // The cockpit could not write to a file of another user, and only root can give one away.
+        // The cockpit could not write to a file of another user.
         guard isVisible, [0, folder.st_uid].contains(geteuid()) else {
             return hasSales
                 ? "\(warning): send the files again as root, or as the owner of \(cockpit.folder.value)\n" : ""
         }
-        let store = UploadStore(in: cockpit.folder.value)
-        defer { FileOwner.handOver(store.path, in: cockpit.folder.value) }
-        do { try store.save(sales) } catch { return "\(warning): \(error.text)\n" }
+        // Root writes as the owner, who could otherwise lead it to any file with a link.
+        let (user, group) = (geteuid(), getegid())
+        defer {
+            seteuid(user)
+            setegid(group)
+        }
+        guard user != 0 || setegid(folder.st_gid) == 0 && seteuid(folder.st_uid) == 0 else {
+            return "\(warning): \(String(cString: strerror(errno)))\n"
+        }
+        do { try UploadStore(in: cockpit.folder.value).save(sales) } catch { return "\(warning): \(error.text)\n" }
         return ""
     }
 

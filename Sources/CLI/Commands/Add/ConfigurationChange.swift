@@ -255,8 +255,8 @@ final class ConfigurationChange {
         }
     }
 
-    /// Keeps two commands from starting with the same text. The lock ends with the process. It is not on the file's folder,
-    /// because that may be the data folder, whose lock every writer of the log needs.
+    /// Keeps two commands from starting with the same text. The lock lasts until the file is replaced. It is not on
+    /// the file's folder, because that may be the data folder, whose lock every writer of the log needs.
     private static func lock(_ path: String) {
         while case let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), file >= 0 {
             // The command that held the lock may have replaced the file.
