@@ -4,6 +4,7 @@ import Codec
 import Foundation
 import HTTPServer
 import Model
+import Queries
 import Rules
 import Synchronization
 import TestSupport

@@ -6,6 +6,7 @@ import HTTPServer
 import History
 import Model
 import Offline
+import Queries
 import Rules
 import Settings
 import Synchronization

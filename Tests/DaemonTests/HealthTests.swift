@@ -4,15 +4,15 @@ import Foundation
 import History
 import Intake
 import Model
-import Settings
 import TestSupport
 import Testing
-import Worker
 
 @testable import Commands
 @testable import Daemon
 @testable import Folders
 @testable import Reporting
+@testable import Settings
+@testable import Worker
 
 @Suite struct HealthTests {
     private static let hour: Int64 = 3_600_000

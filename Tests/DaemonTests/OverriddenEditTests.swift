@@ -2,6 +2,7 @@
 import Codec
 import Foundation
 import Model
+import Queries
 import Rules
 import TestSupport
 import Testing

@@ -6,6 +6,7 @@ import Codec
 import HTTPServer
 import Model
 import Options
+import Queries
 import Rules
 import Settings
 import Synchronization

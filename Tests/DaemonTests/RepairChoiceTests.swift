@@ -1,5 +1,6 @@
 // Tests which command rfmd names for each loss in the table of docs/tasks/recover.md, and how it spells that command.
 import Daemon
+import Folders
 import Testing
 import Worker
 

@@ -22,7 +22,7 @@ import Worker
             """
         let path = try folder.write(yaml, to: "rfmd.yaml")
         let configuration = try Configuration.load(path)
-        let search = RepairSearch(configuration: configuration, configPath: path) { [self] _, rehearses in
+        let search = RepairSearch(configuration: configuration) { [self] _, rehearses in
             let name = rehearses ? "checked \(rehearsals.add(1, ordering: .relaxed).newValue)" : "unchecked"
             return Repair(command: name, cost: "two\nlines")
         }
