@@ -20,7 +20,12 @@ extension Cockpit {
         let query = try CustomerQuery(request.parameters, showsContacts: principal.canEdit)
         let movement = try MovementQuery(request.parameters)
         let cacheKey = "\(format) \(query) \(movement.map { "\($0)" } ?? "")"
-        let list = try customerListCache.value(cacheKey, requiresFresh: page.number == 1 || format != .json) {
+        let isCurrent = { (list: CustomerList) in
+            list.metadata.appliedVersions == self.shards.query { _ in }.appliedVersions
+        }
+        let list = try customerListCache.value(
+            cacheKey, requiresFresh: page.number == 1 || format != .json, isCurrent: isCurrent
+        ) {
             () throws(Problem) in
             try customerSearch(query, format, request).run(shards, keeping: .first(Cockpit.maxPagedRows))
         }

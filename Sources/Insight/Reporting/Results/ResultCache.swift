@@ -26,16 +26,19 @@ package final class ResultCache<Value: Sendable>: Sendable {
     package func removeAll() { entries.withLock { $0 = [] } }
 
     /// Returns the cached result for `key`, or computes and caches it. If `requiresFresh` is true, a cached result is
-    /// only used if it is no older than `freshAge`.
+    /// only used if it is no older than `freshAge`, and if `isCurrent` accepts it.
     package func value<Failure: Error>(
-        _ key: String, requiresFresh: Bool, _ compute: () throws(Failure) -> Value
+        _ key: String, requiresFresh: Bool, isCurrent: (Value) -> Bool = { _ in true },
+        _ compute: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
         let now = TrustedClock.monotonic()
         let oldest = now - (requiresFresh ? freshAge : ResultCache.retention)
         // Compare keys byte by byte, the way rules compare strings. `String` equality would treat composed and
         // decomposed accents as equal.
         let key = Array(key.utf8)
-        if let cached = entries.withLock({ $0.last { $0.key == key && $0.createdAt >= oldest }?.value }) {
+        if let cached = entries.withLock({ $0.last { $0.key == key && $0.createdAt >= oldest }?.value }),
+            !requiresFresh || isCurrent(cached)
+        {
             return cached
         }
         let value = try compute()
