@@ -1,5 +1,6 @@
 // Tests the import of orders that were cancelled, partly refunded or discounted, and of test orders.
 import Import
+import Tables
 import Testing
 
 @Suite("Cancelled, refunded and discounted orders")

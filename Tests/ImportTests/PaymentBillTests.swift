@@ -1,5 +1,6 @@
 // Tests the merchant bills of WeChat Pay and Alipay. The layouts are the providers', and the rows are invented.
 import Foundation
+import Tables
 import TestSupport
 import Testing
 
