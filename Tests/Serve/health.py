@@ -3,11 +3,11 @@
 import base64
 import hmac
 import json
-import os
 import re
 import tempfile
 
-from damage import close_shop
+from damage import PAGE, close_shop
+from host import query_log
 from ledger import Destination
 from preload import build_library
 from processes import request
@@ -100,13 +100,16 @@ def test_a_disk_that_is_nearly_full(shop: Shop) -> None:
     await_health(shop, "disk_nearly_full", "190 MiB is free", "free some space")
 
 
-def test_a_damaged_log_is_named_from_the_first_response(shop: Shop) -> None:
+def test_a_log_that_opens_but_has_a_damaged_table(shop: Shop) -> None:
     close_shop(shop)
-    os.truncate(shop.data / "log.db", (shop.data / "log.db").stat().st_size // 2)
+    [(page,)] = query_log(shop.data, "SELECT rootpage FROM sqlite_master WHERE name = 'batches'")
+    with open(shop.data / "log.db", "r+b") as file:
+        file.seek((page - 1) * PAGE)
+        file.write(b"\xa5" * PAGE)
     shop.launch()
     shop.await_log("is damaged")
     expect_words(shop.rfmd("status", status=None), "log.db is damaged", "rfmd restore")
-    shop.wait_for("the problem", lambda: "log.db is damaged" in str(cockpit(shop, "operations").get("problems")))
+    shop.wait_for("the problem", lambda: "log_damaged" in (kinds(shop, "operations") or []))
 
 
 def test_an_outage_is_a_problem_until_an_import(shop: Shop) -> None:

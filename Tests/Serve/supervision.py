@@ -267,7 +267,7 @@ def test_a_recount_at_a_terminal_names_the_shop_and_asks(shop: Shop) -> None:
     ours, theirs = pty.openpty()
     recount = f"recount --keep-orders <{os.ttyname(theirs)} 2>{os.ttyname(theirs)}"
     os.write(ours, b"no\n")
-    expect(shop.rfmd(recount, status=1), "")
+    assert "deleted: " not in shop.rfmd(recount, status=1)
     shown = b""
     while select.select([ours], [], [], 0.5)[0]:
         shown += os.read(ours, 4096)

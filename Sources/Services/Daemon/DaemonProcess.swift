@@ -70,7 +70,9 @@ package final class DaemonProcess {
         do throws(Stop) {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
             let folderLock = try claimDataFolder()
-            defer { withExtendedLifetime(folderLock) {} }
+            // The log remembers damage only while it is open, and each check of the start closes it again.
+            let openLog = try? configuration.localLog()?.reader()
+            defer { withExtendedLifetime((folderLock, openLog)) {} }
             ProcessMetrics.recordStart()
             let health = HealthEndpoints(
                 stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration,
