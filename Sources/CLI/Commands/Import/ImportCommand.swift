@@ -43,7 +43,9 @@ enum ImportCommand {
         }
         // The default configuration is optional. It may be missing, or unreadable for this user.
         var configuration: Configuration?
-        let path = needsBrokers ? invocation.configPath : invocation.configPathForFiles ?? OptionTable.defaultConfig
+        // A dry run must show what --send would send.
+        let isForShop = needsBrokers || invocation.flags.contains("dry-run")
+        let path = isForShop ? invocation.configPath : invocation.configPathForFiles ?? OptionTable.defaultConfig
         let hasFile = invocation.value("config") != nil || access(path, R_OK) == 0
         invocation.nameChoice(hasFile ? path : nil, needsShop: needsBrokers)
         if hasFile {
