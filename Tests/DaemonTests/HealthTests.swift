@@ -1,7 +1,9 @@
 // Checks the list of problems: what the daemon derives, how it travels between processes, and when it causes an alert.
 import Codec
 import Foundation
+import HTTPServer
 import History
+import Hosting
 import Intake
 import Model
 import TestSupport
@@ -25,9 +27,13 @@ import Testing
                 snapshot: nil, unsavedSince: nil, inputs: [], tiers: nil, deadlines: 0)
         ]
         var daemon = DaemonMetrics(
-            workers: [worker], settings: .init(memoryLimit: .max, snapshotIntervalMilliseconds: 1), now: 299_000)
+            workers: [worker], settings: .init(memoryLimit: .max, snapshotIntervalMilliseconds: 1), now: 299_000,
+            monotonicNow: Self.hour)
         #expect(daemon.status.problems == [])
         daemon.now = 360_000
+        var importing = daemon
+        importing.caughtUpAt = daemon.monotonicNow - 10_000
+        #expect(importing.status.problems == [])
         daemon.settings.memoryLimit = 1 << 20
         daemon.settings.lastReloadFailed = true
         daemon.areActionsPaused = true
@@ -64,7 +70,7 @@ import Testing
     @Test func onlyAProblemThatLastsCausesAlerts() {
         let well = ShopHealth(daemon: .success(ServiceStatus()))
         let ill = ShopHealth(daemon: .success(ServiceStatus(problems: [.init(.backupFailed, "full", remedy: "free")])))
-        let looks = [well, ill, well, ill, ill, ill, .unknown, .unknown, ill, well, well]
+        let looks = [well, ill, well, ill, ill, ill, .unknown, well, ill, well, well]
         var (open, ids): ([OpenAlert], [String]) = ([], [])
         for minute in 1..<looks.count {
             let decision = AlertDecision(
@@ -73,6 +79,17 @@ import Testing
             ids += decision.records.compactMap { Document.reading($0.value) { "\(minute) \($0.string("id") ?? "")" } }
         }
         #expect(ids == ["4 problem-4-raised", "10 problem-4-resolved"])
+    }
+
+    @Test func aSeparateServiceThatStopsRespondingIsAProblem() throws {
+        let (board, listen) = (StatusBoard(hasAllServices: false), "127.0.0.1:\(try reservePort())")
+        var settings = Settings()
+        settings.listen = Located(listen, location: FileLocation(line: 1, column: 1))
+        #expect(board.health(settings).problems == [], "it may run on another machine")
+        try withExtendedLifetime(HTTPServer(at: #require(ListenAddress(listen))) { _ in ServiceStatus().response }) {
+            try wait(for: "its status") { board.health(settings).isComplete }
+        }
+        #expect(board.health(settings).problems.map(\.kind) == [.serviceSilent])
     }
 
     @Test func aBackupIsOverdueAfterThirtyHours() throws {

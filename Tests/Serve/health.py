@@ -85,7 +85,7 @@ def test_a_share_that_hangs_stops_nothing_else(shop: Shop) -> None:
     shop.fast_forward("the other nightly job", lambda: "job=fit" in shop.log)
     shop.rfmd("reload")
     shop.check()
-    shop.fast_forward("the problem", lambda: "backup_unreachable" in (kinds(shop, "operations") or []))
+    assert "backup_unreachable" in kinds(shop, "operations")
     expect_words(shop.rfmd("status"), "does not respond")
     expect(shop.readiness()[0], 200)
     outage.unlink()
@@ -129,9 +129,10 @@ def test_an_outage_is_a_problem_until_an_import(shop: Shop) -> None:
     await_health(shop, "webhooks_missed", "between 2025-02-19T21:", "and 2025-02-20T21:", "import a new export")
     restart_after(86_400)
     await_health(shop, "webhooks_missed", "between 2025-02-19T21:", "and 2025-02-21T21:")
-    (shop.folder / "orders.csv").write_text("order_id,customer_id,date,amount\n1,ann,2025-02-20,10.00\n")
-    shop.rfmd(f"import {shop.folder}/orders.csv --send")
-    await_health(shop, None)
+    for day, problem in ("2024-02-20", "webhooks_missed"), ("2025-02-20", None):
+        (shop.folder / "orders.csv").write_text(f"order_id,customer_id,date,amount\n{day[:4]},ann,{day},10.00\n")
+        shop.rfmd(f"import {shop.folder}/orders.csv --send")
+        await_health(shop, problem)
 
 
 def test_orders_that_are_created_but_never_updated(shop: Shop) -> None:

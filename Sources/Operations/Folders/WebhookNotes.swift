@@ -4,7 +4,7 @@ import Settings
 package struct WebhookNotes: Sendable {
     /// When the receiver could last store a webhook, and how many orders each input has had since its last update.
     package let progress: NoteFile
-    /// When an outage began and ended. An import of orders removes it, because that is the remedy.
+    /// When an outage began and ended. An import of recent orders removes it, because that is the remedy.
     package let outage: NoteFile
 
     /// Returns nil for a receiver on Kafka without a spool, which has no folder.

@@ -156,7 +156,7 @@ package struct ImportSender {
             let receiver = topic == configuration.outputs.requests ? "rfmd" : "'\(topic)'"
             report("\(count.counted("event was", "events were")) sent to \(receiver): \(kinds)\n\(hint)")
             report(saveGuestSales(of: importer))
-            if orders > 0 { WebhookNotes(configuration.settings)?.outage.remove() }
+            endOutageOfWebhooks(importer)
             // This user need not be allowed to read the dead letters.
             if isRegistered, let advice = try? replayAdvice(importer, destination.live) { report(advice) }
             return count
@@ -166,6 +166,16 @@ package struct ImportSender {
                     "\(client.failure(error).text)\nRun the same command again: events that were already sent are not counted twice."
             )
         }
+    }
+
+    /// An old export cannot make up for missed webhooks.
+    private func endOutageOfWebhooks(_ importer: Importer) {
+        guard let outage = WebhookNotes(configuration.settings)?.outage, outage.text != nil else { return }
+        var isRecent = false
+        importer.forEachOrder(since: TrustedClock().now() - 7 * CivilTime.millisecondsPerDay) { _, _, _, _ in
+            isRecent = true
+        }
+        if isRecent { outage.remove() }
     }
 
     /// Leaves the sales without a customer for the cockpit, if it has a folder on this machine. Returns a warning if that

@@ -95,7 +95,7 @@ package final class DaemonProcess {
             service.start()
             health.attach(service)
             reload.attach(service, health)
-            return supervise(service)
+            return supervise(service, health)
         } catch {
             switch error {
             case .requested:
@@ -242,7 +242,7 @@ package final class DaemonProcess {
 
     // MARK: Supervision
 
-    private func supervise(_ service: Service) -> Int32 {
+    private func supervise(_ service: Service, _ health: HealthEndpoints) -> Int32 {
         var isReady = false
         var hasWorked = false
         var isStopping = false
@@ -279,6 +279,7 @@ package final class DaemonProcess {
                 if isAlive { notifier.watchdog() }
                 let (workers, isEmbedded) = (service.workers.map(\.status), configuration.settings.data != nil)
                 notifier.status(StatusLine.text(workers, intake: service.intake?.status, isEmbedded: isEmbedded))
+                health.recordLag(of: workers)
                 // A new shop cannot have a fit before it has customers, and an import brings both.
                 let isNewShop = isEmbedded && workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
                 let fits = service.fitStatus.flatMap { isNewShop && $0.inForce == nil ? nil : $0 }

@@ -12,7 +12,7 @@ final class WebhookWatch: Sendable {
         /// When a webhook could last be stored. It is nil until the shop has sent its first.
         var availableAt: Int64?
         var isAvailable = false
-        /// By topic, the orders that were created since the last one was updated.
+        /// For each topic that has had a webhook, the orders that were created since the last one was updated.
         var creations: [String: Int] = [:]
         var routes: [ReceiveRoute] = []
     }
@@ -45,8 +45,8 @@ final class WebhookWatch: Sendable {
             state.availableAt = state.availableAt ?? now
             switch headers["x-wc-webhook-topic"] {
             case "order.created": state.creations[route.topic, default: 0] += 1
-            case "order.updated": state.creations[route.topic] = nil
-            default: break
+            case "order.updated": state.creations[route.topic] = 0
+            default: state.creations[route.topic, default: 0] += 0
             }
         }
     }
@@ -61,7 +61,8 @@ final class WebhookWatch: Sendable {
             return state
         }
         guard isAvailable, let since = before.availableAt else { return }
-        if !before.isAvailable && before.routes.contains(where: { now - since > $0.kind.harmlessOutage }) {
+        let used = before.routes.filter { before.creations[$0.topic] != nil }
+        if !before.isAvailable && used.contains(where: { now - since > $0.kind.harmlessOutage }) {
             // An earlier outage that no import has made up for stays within the reported time.
             notes?.outage.write(
                 [outage(now: now)?.start ?? since, now].map { CivilTime.text($0 - $0 % 1_000) }.joined(separator: " "))

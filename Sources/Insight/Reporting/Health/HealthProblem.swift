@@ -6,6 +6,7 @@ package struct HealthProblem: Equatable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case logDamaged = "log_damaged"
         case serviceStopped = "service_stopped"
+        case serviceSilent = "service_silent"
         case diskNearlyFull = "disk_nearly_full"
         case lagHigh = "lag_high"
         case memoryNearlyFull = "memory_nearly_full"

@@ -23,7 +23,7 @@ package struct ShopHealth: Sendable {
 
     package static let unknown = ShopHealth(daemon: .failure(TextFailure(text: "the daemon's status is not available")))
 
-    /// `others` are the services besides the daemon that have responded.
+    /// `others` are the statuses of the other services.
     package init(daemon: Result<ServiceStatus, TextFailure>, others: [ServiceStatus] = []) {
         let own = (try? daemon.get()) ?? ServiceStatus()
         let all = others + [own]
@@ -34,8 +34,10 @@ package struct ShopHealth: Sendable {
         sources?.refusals = all.flatMap(\.refusals)
     }
 
-    /// While the daemon is absent or not ready, a problem that is missing from the list may still exist.
-    var isComplete: Bool { (try? daemon.get())?.failedChecks.isEmpty == true }
+    /// While a service is absent or the daemon is not ready, a problem that is missing from the list may still exist.
+    var isComplete: Bool {
+        (try? daemon.get())?.failedChecks.isEmpty == true && !problems.contains { $0.kind == .serviceSilent }
+    }
 
     /// Adds what the intake has stored about the sources, in case it runs on another machine.
     package func completed(by stored: SourcesReport?) -> ShopHealth {

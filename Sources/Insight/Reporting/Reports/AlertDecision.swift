@@ -63,7 +63,7 @@ package struct AlertDecision {
             let found = health.problems.filter { $0.kind == kind }
             let wasFound = earlier.problems.contains { $0.kind == kind }
             let isOpen = open.contains { $0.name == "\(Self.problemID)/\(kind.rawValue)" }
-            let isGone = found.isEmpty && !wasFound && health.isComplete
+            let isGone = found.isEmpty && !wasFound && health.isComplete && earlier.isComplete
             guard isOpen ? !isGone : !found.isEmpty && wasFound else { continue }
             var alert = reading.alert
             alert.rung = kind.rawValue

@@ -8,7 +8,6 @@ import Reporting
 import Worker
 
 extension DaemonMetrics {
-    /// The rules in docs/alerts have the same thresholds.
     private static let maxLagSeconds = 300.0
     private static let maxMemoryShare = 0.9
 
@@ -53,7 +52,9 @@ extension DaemonMetrics {
 
     private func loadProblems(_ report: DaemonReport) -> [HealthProblem] {
         var problems: [HealthProblem] = []
-        if let lag = report.figures[.lagSeconds], lag >= Self.maxLagSeconds {
+        // An imported record has the date of its order, so its age alone does not show how long it has waited.
+        let lag = min(report.figures[.lagSeconds] ?? 0, Double(monotonicNow - caughtUpAt) / 1_000)
+        if lag >= Self.maxLagSeconds {
             let remedy = "watch 'rfmd top', and add processor cores if the lag does not shrink"
             problems.append(HealthProblem(.lagHigh, "rfmd is \(Int(lag / 60)) minutes behind", remedy: remedy))
         }

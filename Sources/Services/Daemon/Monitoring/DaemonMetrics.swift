@@ -56,6 +56,8 @@ struct DaemonMetrics {
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var monotonicNow = TrustedClock.monotonic()
+    /// When no shard last had a lag, on that clock.
+    var caughtUpAt: Int64 = 0
 
     var text: String {
         var metrics = MetricsText()

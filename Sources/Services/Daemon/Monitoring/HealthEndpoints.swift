@@ -12,6 +12,7 @@ import Reporting
 import Settings
 import Synchronization
 import Telemetry
+import Threads
 import Worker
 
 /// Handles requests on the HTTP server's thread. It reads only the status that the workers publish, so a request never
@@ -26,6 +27,7 @@ package final class HealthEndpoints: Sendable {
     /// The liveness check fails if the main loop of a worker or of the intake (the mapping and repartition stage) has
     /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
+    private let caughtUpAt = Atomic(TrustedClock.monotonic())
     private let log: LocalLog?
     private let stateFolder: String
     private let otherServices: OtherServices
@@ -44,7 +46,15 @@ package final class HealthEndpoints: Sendable {
     }
 
     func recordReload(_ configuration: Configuration) {
-        settings.withLock { $0 = DaemonMetrics.Settings(configuration) }
+        settings.withLock { settings in
+            let watch = exchange(&settings, with: DaemonMetrics.Settings(configuration)).backups
+            if watch?.folder.path == configuration.settings.backup.folder { settings.backups = watch }
+        }
+    }
+
+    func recordLag(of workers: [WorkerStatus]) {
+        let hasLag = workers.contains { $0.shards.contains { $0.lag ?? 0 > 0 } }
+        if !hasLag { caughtUpAt.store(TrustedClock.monotonic(), ordering: .relaxed) }
     }
 
     func recordFailedReload() { settings.withLock { $0.lastReloadFailed = true } }
@@ -61,6 +71,7 @@ package final class HealthEndpoints: Sendable {
             failedChecks: checks.compactMap(\.failure), settings: settings, fits: service?.fitStatus,
             areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
             backups: settings.backups?.status(), otherProblems: diskProblems + otherServices().problems)
+        metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
         if let service { metrics.settings.playbooks = service.edited.compiled.version.playbooks }
         return metrics
     }

@@ -16,6 +16,8 @@ package final class StatusBoard: Sendable {
 
     private let hasAllServices: Bool
     private let posted = Mutex<[ServiceName: Posted]>([:])
+    /// A separate service that has never responded is no problem, because it may run on another machine.
+    private let haveResponded = Mutex<Set<ServiceName>>([])
 
     package init(hasAllServices: Bool) { self.hasAllServices = hasAllServices }
 
@@ -30,14 +32,22 @@ package final class StatusBoard: Sendable {
     /// Call this when a service has ended, because its closures keep its files and its memory.
     package func withdraw(_ service: ServiceName) { _ = posted.withLock { $0.removeValue(forKey: service) } }
 
-    /// A receiver or a sender that does not respond is left out, because it may run on another machine.
     package func health(_ settings: Settings) -> ShopHealth {
+        var silent: [HealthProblem] = []
+        func ask(_ service: ServiceName, at listen: Located<String>?) -> Result<ServiceStatus, TextFailure> {
+            let result = Result { () throws(TextFailure) in try status(of: service, at: listen) }
+            if case .failure(let failure) = result, listen != nil, haveResponded.withLock({ $0.contains(service) }) {
+                let text = "the \(service) no longer responds: \(failure.text)"
+                silent.append(HealthProblem(.serviceSilent, text, remedy: "see why in its log, and start it again"))
+            }
+            return result
+        }
+        let daemon = ask(.daemon, at: settings.listen)
         let others = [
-            settings.receive.routes.isEmpty ? nil : try? status(of: .receiver, at: settings.receive.monitor),
-            try? status(of: .sender, at: settings.destinations.isEmpty ? nil : settings.deliver.listen),
-        ]
-        let daemon = Result { () throws(TextFailure) in try status(of: .daemon, at: settings.listen) }
-        var health = ShopHealth(daemon: daemon, others: others.compactMap(\.self))
+            ask(.receiver, at: settings.receive.routes.isEmpty ? nil : settings.receive.monitor),
+            ask(.sender, at: settings.destinations.isEmpty ? nil : settings.deliver.listen),
+        ].compactMap { try? $0.get() }
+        var health = ShopHealth(daemon: daemon, others: others + [ServiceStatus(problems: silent)])
         health.address = settings.listen.flatMap { ListenAddress($0.value) }.map { $0.text(port: $0.port) } ?? ""
         return health
     }
@@ -54,6 +64,7 @@ package final class StatusBoard: Sendable {
         guard let status = ServiceStatus(decoding: try fetch("/health", of: service, at: listen)) else {
             throw TextFailure(text: "another program, or an older release of rfmd, responds instead of the \(service)")
         }
+        haveResponded.withLock { _ = $0.insert(service) }
         return status
     }
 
