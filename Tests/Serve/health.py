@@ -129,8 +129,8 @@ def test_an_outage_is_a_problem_until_an_import(shop: Shop) -> None:
     await_health(shop, "webhooks_missed", "between 2025-02-19T21:", "and 2025-02-20T21:", "import a new export")
     restart_after(86_400)
     await_health(shop, "webhooks_missed", "between 2025-02-19T21:", "and 2025-02-21T21:")
-    for day, problem in ("2024-02-20", "webhooks_missed"), ("2025-02-20", None):
-        (shop.folder / "orders.csv").write_text(f"order_id,customer_id,date,amount\n{day[:4]},ann,{day},10.00\n")
+    for day, problem in ("2025-02-18", "webhooks_missed"), ("2025-02-20", None):
+        (shop.folder / "orders.csv").write_text(f"order_id,customer_id,date,amount\n{day[-2:]},ann,{day},10.00\n")
         shop.rfmd(f"import {shop.folder}/orders.csv --send")
         await_health(shop, problem)
 

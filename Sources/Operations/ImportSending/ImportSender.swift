@@ -168,14 +168,12 @@ package struct ImportSender {
         }
     }
 
-    /// An old export cannot make up for missed webhooks.
+    /// An export that ends before an outage cannot make up for the missed webhooks.
     private func endOutageOfWebhooks(_ importer: Importer) {
-        guard let outage = WebhookNotes(configuration.settings)?.outage, outage.text != nil else { return }
-        var isRecent = false
-        importer.forEachOrder(since: TrustedClock().now() - 7 * CivilTime.millisecondsPerDay) { _, _, _, _ in
-            isRecent = true
-        }
-        if isRecent { outage.remove() }
+        guard let notes = WebhookNotes(configuration.settings), let start = notes.outageTimes?.start else { return }
+        var hasLaterOrder = false
+        importer.forEachOrder(since: start) { _, _, _, _ in hasLaterOrder = true }
+        if hasLaterOrder { notes.outage.remove() }
     }
 
     /// Leaves the sales without a customer for the cockpit, if it has a folder on this machine. Returns a warning if that

@@ -28,14 +28,12 @@ final class WebhookWatch: Sendable {
     init(_ notes: WebhookNotes?) {
         self.notes = notes
         let lines = notes?.progress.text?.split(separator: "\n") ?? []
-        var saved = State(availableAt: lines.first.flatMap(Self.time))
+        var saved = State(availableAt: lines.first.flatMap { CivilTime.parse(String($0)) })
         for words in lines.dropFirst().map({ $0.split(separator: " ") }) where words.count == 2 {
             saved.creations[String(words[0])] = UInt32(words[1]).map(Int.init)
         }
         state = Mutex(saved)
     }
-
-    private static func time(_ text: Substring) -> Int64? { CivilTime.parse(String(text)) }
 
     func use(_ routes: [ReceiveRoute]) { state.withLock { $0.routes = routes.filter { !$0.isLimitedToClicks } } }
 
@@ -71,23 +69,23 @@ final class WebhookWatch: Sendable {
     }
 
     private func outage(now: Int64) -> (start: Int64, end: Int64)? {
-        let times = notes?.outage.text?.split(separator: " ").compactMap(Self.time) ?? []
-        return times.count == 2 && now - times[1] < Self.outageShown ? (times[0], times[1]) : nil
+        notes?.outageTimes.flatMap { now - $0.end < Self.outageShown ? $0 : nil }
     }
 
     func problems(now: Int64) -> [HealthProblem] {
         let state = state.withLock { $0 }
+        let catchUp = "import a new export, in the cockpit or with 'rfmd import --send --announce'"
         var problems: [HealthProblem] = Set(state.routes.map(\.topic)).sorted().compactMap { topic in
             guard let count = state.creations[topic], count >= Self.maxCreations else { return nil }
             return HealthProblem(
                 .ordersNotUpdated,
                 "'\(topic)' has had \(count) new orders but no update, so later payments and refunds are missing",
-                remedy: "set the shop's webhook for order.updated to Active, and import a new export")
+                remedy: "set the shop's webhook for order.updated to Active, and \(catchUp)")
         }
         if let (start, end) = outage(now: now) {
             let text =
                 "rfmd may have missed webhooks between \(CivilTime.text(start)) and \(CivilTime.text(end)), because it could not receive them"
-            let remedy = "check that the shop has not disabled its webhooks, and import a new export"
+            let remedy = "check that the shop has not disabled its webhooks, and \(catchUp)"
             problems.append(HealthProblem(.webhooksMissed, text, remedy: remedy))
         }
         return problems
