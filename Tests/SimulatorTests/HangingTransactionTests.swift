@@ -1,8 +1,9 @@
 // Scripted simulations of a start while transactions are open, and while the brokers write no markers for aborts.
+import Codec
 import Testing
-import Worker
 
 @testable import Simulator
+@testable import Worker
 
 @Suite final class HangingTransactionTests {
     private static let (worker, intake) = ("p-0", SimulatedIntake.transactionalID)
@@ -65,6 +66,19 @@ import Worker
         world.cluster.group.addPendingOffsets([(world.eventLogs[0].partition, 1)], producer: producer)
         startWhileMarkersAreLost()
         #expect(isRunning)
+    }
+
+    @Test func aStartAbortsInAProfilesTopicThatItStillEmpties() {
+        world.cluster.create(World.outputs.profiles, partitions: 1)
+        let marker = VersionsRecord(.profileMarker(shard: 0), text: "purge \(World.outputs.profiles) nobody")
+        world.publish(marker.encoded(group: World.group))
+        let log = leaveOpen(by: Self.worker, in: World.outputs.profiles)
+        world.cluster.skipsMarkers = true
+        process.start()
+        run(seconds: 2)
+        world.cluster.skipsMarkers = false
+        run(seconds: 60) { ProfileAudit(world: world).isRepaired }
+        #expect(ProfileAudit(world: world).isRepaired && log.committed(below: 1).isEmpty)
     }
 
     @Test func theIntakeAbortsAfterAnOutageDuringItsCheck() {

@@ -6,6 +6,14 @@ import Model
 import Rules
 
 extension AssignmentRecovery {
+    /// With erasure, a shard goes on emptying the profiles topic long after its journal has last had profiles on. The
+    /// operator may have deleted that topic or its ACLs by now, so a failure means no.
+    var hasOpenTransactionInPurgedProfiles: Bool {
+        let purged = shards.filter { session.versions.profileMarkers[$0]?.goal == .nobody }
+            .map { TopicPartition(topic: session.options.topics.profiles, partition: $0) }
+        return !purged.isEmpty && (try? session.reader.openTransactions(in: purged))?.isEmpty == false
+    }
+
     /// Returns the committed input offsets. It first waits until they are stable and the shards' output partitions have
     /// no open transactions that matter.
     ///

@@ -71,7 +71,8 @@ struct AssignmentRecovery {
         // campaign from the configuration emits events, so those topics may still hold an open transaction from an
         // earlier session.
         let edited = session.configuredVersion.version.optionalOutputs
-        let used = journals.reduce(edited) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
+        var used = journals.reduce(edited) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
+        if !used.contains(.profiles) && hasOpenTransactionInPurgedProfiles { used.insert(.profiles) }
         if used != configured || session.versions.editing != nil && published.edits.head > 0 {
             _ = try stableOffsets(using: used)
         }
