@@ -1,5 +1,6 @@
 // A small text file in which one process leaves a fact for another, or for its own next start. Losing one costs only a
-// warning, so it is never synced, and a failure is ignored.
+// warning, so a failure is ignored.
+import Disk
 import Glibc
 import TextIO
 
@@ -16,8 +17,8 @@ package struct NoteFile: Sendable {
         unlink(draft)
         let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { return }
-        defer { close(descriptor) }
-        if Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count { rename(draft, path) }
+        let isComplete = Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count
+        _ = FileReplacement.commit(descriptor, of: draft, to: path, isComplete: isComplete)
     }
 
     package func remove() { unlink(path) }

@@ -107,7 +107,7 @@ package final class ReceiverProcess {
             }
             timeout = server.poll(at: now)
         }
-        status.watch.note(isAvailable: status.problem == nil, now: TrustedClock.systemClocks().real)
+        status.watch.note(isAvailable: status.problem == nil, isStopping: true, now: TrustedClock.systemClocks().real)
         withExtendedLifetime(monitor) {}
     }
 

@@ -19,9 +19,13 @@ final class WebhookWatch: Sendable {
 
     private let notes: WebhookNotes?
     private let state: Mutex<State>
+    /// Its lock also keeps two threads from writing at once.
+    private let savedAt = Mutex<Int64>(0)
 
     /// In WooCommerce, nearly every checkout also updates its order.
     private static let maxCreations = 10
+    /// After a crash, an outage seems up to this much longer than it was.
+    private static let saveInterval: Int64 = 15_000
     /// An outage is reported for this long, which covers a weekend.
     private static let outageShown = 3 * CivilTime.millisecondsPerDay
 
@@ -50,7 +54,7 @@ final class WebhookWatch: Sendable {
     }
 
     /// Call this every few seconds. It writes to the disk, so it must not run between two requests.
-    func note(isAvailable: Bool, now: Int64) {
+    func note(isAvailable: Bool, isStopping: Bool = false, now: Int64) {
         let before = state.withLock { state in
             defer {
                 state.isAvailable = isAvailable
@@ -65,7 +69,12 @@ final class WebhookWatch: Sendable {
             notes?.outage.write(
                 [outage(now: now)?.start ?? since, now].map { CivilTime.text($0 - $0 % 1_000) }.joined(separator: " "))
         }
-        notes?.progress.write(([CivilTime.text(now)] + before.creations.map { "\($0) \($1)" }).joined(separator: "\n"))
+        savedAt.withLock { savedAt in
+            guard isStopping || abs(now - savedAt) >= Self.saveInterval else { return }
+            savedAt = now
+            let lines = [CivilTime.text(now)] + before.creations.map { "\($0) \($1)" }
+            notes?.progress.write(lines.joined(separator: "\n"))
+        }
     }
 
     private func outage(now: Int64) -> (start: Int64, end: Int64)? {
