@@ -48,8 +48,9 @@ def own_destinations_that_were_removed(place: Place) -> None:
     expiry = "2031-03-04T12:00:00.000Z"
     orphan = {"name": "crm", "messages": 5, "actions": 4, "first_expires_at": expiry, "last_expires_at": expiry}
     delivery = {"problem": None, "destinations": [], "orphaned": [orphan | {"moves_to": None}]}
+    found = problems("messages_orphaned")
     with Visit(place) as visit:
-        alter(visit, "operations", lambda answer: answer.update(delivery=delivery, problems=problems("messages_orphaned")))
+        alter(visit, "operations", lambda answer: answer.update(delivery=delivery, problems=found))
         visit.open("operations", ".destination")
         expect_text(visit, "main h1", "5 messages are waiting for a destination")
         expect_text(visit, ".destination", "crm", "not configured", "First expiry", "2031")

@@ -12,6 +12,7 @@ INPUT = {
     "topic": "webhooks.woocommerce", "last_order": LATEST, "last_click": None,
     "refused": [{"reason": "forged", "count": 1_200}]}
 SOURCES = {"actions_waiting": True, "alerts": [ALERT], "inputs": [INPUT]}
+STOPPED = {"sources": SOURCES, "problems": problems("source_stopped")}
 
 
 def own_source_that_has_stopped(place: Place) -> None:
@@ -22,7 +23,7 @@ def own_source_that_has_stopped(place: Place) -> None:
     ):
         with Visit(place, language, width=width) as visit:
             alter(visit, "overview", lambda answer: answer["alerts"].insert(0, ALERT))
-            alter(visit, "operations", lambda answer: answer.update(sources=SOURCES, problems=problems("source_stopped")))
+            alter(visit, "operations", lambda answer: answer.update(STOPPED))
             visit.open("overview", ".alerts")
             expect_text(visit, ".alerts li", title, "2031")
             visit.picture(f"silence-overview-{language}")
