@@ -45,12 +45,15 @@ private final class InputCluster: RestoreCluster, LogReader {
     func close() {}
 
     /// Plans for a backup that had read nothing in partition 0, and up to the second 500 at offset 1 in partition 1.
-    func plan(knowsInput: Bool = true, requestsFrom origin: InputCluster? = nil) throws -> RestorePlan {
+    func plan(knowsInput: Bool = true, requestsFrom origin: InputCluster? = nil, isAddedOutput: Bool = false) throws
+        -> RestorePlan
+    {
         let last = CopiedRecord(
             RawRecord(offset: 1, timestamp: 500_000, key: nil, value: nil, message: nil), headers: [])
         var backup = BackupManifest()
         if knowsInput { backup.sources["shop"] = [.init(offset: 0), .init(offset: 2, previous: .init(last))] }
         var names = OutputTopics(ladders: [:], warnings: "w", deadLetters: "d", journal: "j", versions: "v")
+        if isAddedOutput { (names.tags, backup.time) = ("shop", 500_000) }
         if let origin {
             (origin.id, backup.clusterID, backup.time) = ("old", "old", 500_000)
             (names.requests, backup.topics["requests"]) = ("shop", "shop")
@@ -60,6 +63,7 @@ private final class InputCluster: RestoreCluster, LogReader {
             maxFuture: 0, money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: names.events)])
         var options = RestoreOptions(group: "g", topics: names, version: version, sources: ["shop"])
         options.partitions = 1
+        if isAddedOutput { options.optionalOutputs = .tags }
         return try RestorePlan(backup, ShardSurvey(), placement: nil, options, self, origin: origin ?? self)
     }
 }
@@ -142,6 +146,15 @@ private final class TrimmedCluster: RestoreCluster, LogReader {
     func deletedRecordsOfAnUnreadPartitionAreReported(start: Int64, last: Int64) throws {
         let plan = try InputCluster([[100], [499, last]], start: start).plan()
         #expect(plan.doubts.contains { $0.contains("had not read") } == (start > 0))
+    }
+
+    /// Tags were configured only after the backup. Their topic has since deleted its first five events. Timestamps cannot
+    /// tell that from a topic whose events expired long before the backup. The simulator's seed 960000140 meets this.
+    @Test func expiredEventsOfAnAddedOutputAreReported() throws {
+        let plan = try InputCluster([[600]], start: 5).plan(knowsInput: false, isAddedOutput: true)
+        withKnownIssue("a backup has no position in a topic that its configuration does not use") {
+            #expect(plan.unreadable == ["shop"])
+        }
     }
 
     @Test func resumingByTimeAllowsForSlowClocksAndUnreadPartitions() throws {
