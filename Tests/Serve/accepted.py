@@ -1,7 +1,9 @@
 """Everything under `rfmd serve` runs with the configuration that it has accepted, whatever the file says meanwhile."""
 
 import json
+import signal
 import socket
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from inboxes import ask
@@ -47,7 +49,12 @@ def test_a_file_that_any_service_rejects_changes_nothing(shop: Shop) -> None:
         expect_words(request(shop.ports["daemon"], "/metrics")[1], "rfmd_config_last_reload_successful 0")
     shop.write(good)
     with ThreadPoolExecutor() as pool:
-        list(pool.map(shop.rfmd, ["reload"] * 3))
+        # While rfmd is frozen, the kernel would merge the three signals.
+        shop.service.process.send_signal(signal.SIGSTOP)
+        reloads = pool.map(shop.rfmd, ["reload"] * 3)
+        time.sleep(1)
+        shop.service.process.send_signal(signal.SIGCONT)
+        list(reloads)
     assert is_tag_live(shop) and "buyer" in rule_names(shop)
 
 

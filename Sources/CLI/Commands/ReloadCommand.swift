@@ -95,6 +95,8 @@ enum ReloadCommand {
         guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {
             throw TextFailure(text: "cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
         }
+        let turn = ReloadResponse.awaitTurn(at: process)
+        defer { withExtendedLifetime(turn) {} }
         // Use sigqueue, so that the daemon can distinguish this signal from a terminal hangup.
         guard sigqueue(process, SIGHUP, sigval()) == 0 else {
             throw TextFailure(text: "cannot signal process \(process): \(String(cString: strerror(errno)))")

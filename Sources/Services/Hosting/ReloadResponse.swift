@@ -18,6 +18,16 @@ package enum ReloadResponse {
     }
 
     package static func address(of process: pid_t) -> String { "@rfmd-reload-\(process)" }
+
+    /// Two signals that are pending together arrive as one, and only one sender would get a response. So each holds this
+    /// address while it waits. Any user could take it, so after ten seconds the caller goes on without it.
+    package static func awaitTurn(at service: pid_t) -> LocalDatagramReceiver? {
+        for _ in 0..<200 {
+            if let turn = LocalDatagramReceiver(at: "\(address(of: service))-turn") { return turn }
+            usleep(50_000)
+        }
+        return nil
+    }
 }
 
 /// Somebody who waits for the result of a reload.
