@@ -221,6 +221,31 @@ import Testing
         #expect(shop.news.contains { $0.hasPrefix("ann customerMerged") })
     }
 
+    /// A shard that has lost everything reads its inputs again, and so announces an erasure a second time.
+    @Test(arguments: [false, true]) func aNewErasureIsAnnouncedAfterARepeatedOne(isRepeated: Bool) throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        let empty = shop.snapshot()
+        func readInputs() {
+            shop.run(.erase("ann"), on: 0)
+            shop.run(.order("ann"), on: 1)
+        }
+        readInputs()
+        if isRepeated {
+            try shop.load(empty)
+            readInputs()
+        }
+        try shop.restore(on: 3)
+        readInputs()
+        shop.run(.erase("ann"), on: 2)
+        shop.endCatchUp(on: 3)
+        withKnownIssue("a restore counts the published erasures, and takes the repeat for the new one") {
+            #expect(shop.news.contains("ann customerErased"))
+        } when: {
+            isRepeated
+        }
+    }
+
     @Test func aSnapshotHoldsNoErasedIDAndNeedsAllItsChunks() throws {
         let shop = try shop(failure: 6)
         shop.run(.erase("ann"), on: 6)

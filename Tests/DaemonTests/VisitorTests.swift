@@ -2,6 +2,7 @@
 import Codec
 import Engine
 import Foundation
+import Intake
 import Model
 import Settings
 import TestSupport
@@ -191,6 +192,22 @@ private let declarations = """
         // Only the index may still gain a few overflow lines.
         #expect(sizes[29] - sizes[10] < 4_096 && shop.engine.visitorCount == 400)
         #expect(shop.engine.removedCustomers == 0 && shop.engine.size == 0)
+    }
+
+    /// The customer rightly has the grant. Only a state that is made again without these records would refuse.
+    @Test func theLedgerLearnsOfAVisitorsGrantThatALateRefusalFollowed() throws {
+        let (shop, ledger) = (try Shop("visitors: {}\nattributes: { marketing: consent }"), ContactLedger())
+        shop.engine.contactMemory = ledger
+        shop.apply([
+            event("profile", "ann", 2, #","anonymous":true,"attributes":{"marketing":true}"#),
+            event("profile", "ann", 1, #","anonymous":true,"attributes":{"marketing":false}"#),
+            event("purchase", "ann", 3),
+        ])
+        let statements = try #require(ledger[Array("ann".utf8)]).statements
+        #expect(shop.engine.customerCount == 1 && shop.engine.countRefusingCustomers() == 0)
+        withKnownIssue("a visitor who becomes a customer does not pass their statements to the ledger") {
+            #expect(statements.map(\.isRefusal) == [false])
+        }
     }
 
     @Test func aFloodNeverTakesABuyersRoom() throws {
