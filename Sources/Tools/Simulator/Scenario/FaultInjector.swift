@@ -360,11 +360,14 @@ final class FaultInjector {
             let jump = random.pick([3_600_000, -3_600_000, 86_400_000, -86_400_000, 10_000, -10_000, 800])
             // A clock that stays off by more than a day causes records to be rejected
             // (docs/development/decisions/0026).
-            if abs(victim.skew + Int64(jump)) > 86_900_000 { return }
+            func isTolerated(_ jump: Int) -> Bool { abs(victim.skew + Int64(jump)) <= 86_900_000 }
+            guard isTolerated(jump) else { return }
             traceFault("the clock of \(victim.name) jumps by \(jump) ms")
             skews.applyJump(victim, by: Int64(jump))
             if random.one(in: 2) {
-                afterUnlessHealed(milliseconds) { [self] in skews.applyJump(victim, by: -Int64(jump)) }
+                afterUnlessHealed(milliseconds) { [self] in
+                    if isTolerated(-jump) { skews.applyJump(victim, by: -Int64(jump)) }
+                }
             }
         default:
             if rulesIndex + 1 < options.rules.count {
