@@ -194,7 +194,7 @@ private let declarations = """
         #expect(shop.engine.removedCustomers == 0 && shop.engine.size == 0)
     }
 
-    /// The customer rightly has the grant. Only a state that is made again without these records would refuse.
+    /// Otherwise, a state that is made again without these records would have only the refusal.
     @Test func theLedgerLearnsOfAVisitorsGrantThatALateRefusalFollowed() throws {
         let (shop, ledger) = (try Shop("visitors: {}\nattributes: { marketing: consent }"), ContactLedger())
         shop.engine.contactMemory = ledger
@@ -205,9 +205,7 @@ private let declarations = """
         ])
         let statements = try #require(ledger[Array("ann".utf8)]).statements
         #expect(shop.engine.customerCount == 1 && shop.engine.countRefusingCustomers() == 0)
-        withKnownIssue("a visitor who becomes a customer does not pass their statements to the ledger") {
-            #expect(statements.map(\.isRefusal) == [false])
-        }
+        #expect(statements.map(\.isRefusal) == [false])
     }
 
     @Test func aFloodNeverTakesABuyersRoom() throws {

@@ -60,6 +60,8 @@ extension Engine {
         // a customer would be dropped as a duplicate.
         if let input { body.entries.removeAll { $0.kind == .click && $0.key == eventKey(input) } }
         fill(ordinal, with: body)
+        // The memory may have only a refusal that arrived after the visitor's newer grant.
+        remember(ordinal)
         return true
     }
 
