@@ -246,6 +246,24 @@ import Testing
         }
     }
 
+    /// Here that shard has announced Ann again, and has not reached her erasure before the restore.
+    @Test func anErasureIsRepeatedIfSubscribersHaveHeardOfTheCustomerAgain() throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        let empty = shop.snapshot()
+        shop.run(.order("ann"), on: 0)
+        shop.run(.erase("ann"), on: 1)
+        try shop.load(empty)
+        shop.run(.order("ann"), on: 0)
+        try shop.restore(on: 2)
+        shop.run(.order("ann"), on: 0)
+        shop.run(.erase("ann"), on: 1)
+        shop.endCatchUp(on: 2)
+        withKnownIssue("a restore takes the events after a published erasure for those of a new customer") {
+            #expect(shop.news.contains("ann customerErased"))
+        }
+    }
+
     @Test func aSnapshotHoldsNoErasedIDAndNeedsAllItsChunks() throws {
         let shop = try shop(failure: 6)
         shop.run(.erase("ann"), on: 6)
