@@ -24,11 +24,11 @@ def await_health(shop: Shop, kind: str | None, *words: str) -> None:
     """Waits until this is the only problem, or there is none. Neither /readyz nor the exit code may change."""
     wanted = [kind] if kind else []
     shop.wait_for(f"the problems {wanted}", lambda: kinds(shop, "overview") == kinds(shop, "operations") == wanted)
-    expect(len(problems(shop)), len(wanted))
+    # An import makes the intake start again, which is a failed check for a moment.
+    shop.wait_for("a ready shop", lambda: shop.readiness()[0] == 200 and len(problems(shop)) == len(wanted))
     expect_words(shop.rfmd("status"), *words)
     metrics = "".join(request(shop.ports[name], "/metrics")[1] for name in ("daemon", "receiver", "sender"))
     expect(re.findall(r'rfmd_health_problems{kind="(\w+)"} [^0]', metrics), wanted)
-    expect(shop.readiness()[0], 200)
 
 
 def test_a_failed_backup_is_a_problem_until_one_succeeds(shop: Shop) -> None:
