@@ -163,6 +163,9 @@ struct ShardAudit {
             pendingByInput.append(
                 world.cluster.log(partition).originallyCommitted(from: range.lowerBound, below: range.upperBound)[...])
             guard let endedAt = slice.caughtUpAt else { continue }
+            // A process that is about to remove an input no longer fetches it, and ends the backfill without it.
+            let mayBeRemoved = world.options.rules.contains { !world.options.topics($0).contains(partition.topic) }
+            if mayBeRemoved && endedAt == record.genesis.emitFrom { continue }
             try checkReadToEnd(partition, range.upperBound, endedAt, location)
             if partition.topic != World.outputs.events { continue }
             expected.clockAdvances.append(
