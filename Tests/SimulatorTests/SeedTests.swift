@@ -84,6 +84,15 @@ import Testing
         }
     }
 
+    /// An id is named by two erasures, and an order that was placed between them arrives after both. After a move, rfmd
+    /// drops that order, and the model keeps it. It is not known which of the two is wrong.
+    @Test func aLateOrderFromBetweenTwoErasuresAgreesWithTheModel() {
+        let outcome = Simulation.run(970_026_565)
+        withKnownIssue("rfmd and the model disagree on whether the second erasure covers the order") {
+            #expect(outcome.passed, "\(outcome.violations)")
+        }
+    }
+
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
