@@ -81,7 +81,7 @@ package struct BackupFolder: Sendable {
 
     /// The newest backup, if there is no snapshot and no recount has followed it.
     package var onlyState: String? {
-        if Files.names(inFolder: snapshots)?.contains(where: { $0.hasSuffix(".snapshot") }) == true { return nil }
+        if SnapshotFolders.hasSnapshots(in: snapshots) { return nil }
         return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker.path) ?? .min }?.path
     }
 

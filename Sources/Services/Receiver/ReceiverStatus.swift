@@ -104,7 +104,7 @@ final class ReceiverStatus: Sendable {
         metrics.add(
             "rfmd_receive_last_stored_timestamp_seconds", .gauge, "The latest stored webhook.", seconds(state.storedAt))
         metrics.add("rfmd_receive_ready", .gauge, "1 while webhooks can be stored.", problem == nil ? 1 : 0)
-        report.problems.add(to: &metrics)
+        watch.problems(now: TrustedClock.systemClocks().real).add(to: &metrics)
         if let spool = state.spool {
             let lengths = (try? spool.lengths()) ?? [:]
             func records(rejected: Bool) -> Samples {
