@@ -241,7 +241,7 @@ package enum OptionTable {
                     "link",
                     help: "without a configuration, attribute guest orders to the account with the same email address"),
                 configOption(
-                    defaultText: "\(defaultConfig), if it exists; --send and --compare search for the shop",
+                    defaultText: "\(defaultConfig), if it exists; --send, --compare and --dry-run search for the shop",
                     help:
                         "the configuration file; its time zone and currency apply unless the files or options override them"
                 ),
