@@ -32,7 +32,7 @@ import Testing
         small.shards.removeLast()
         small.shards[0].customers = 1
         #expect(StatusLine.text([small]).hasPrefix("running; 1 shard, 1 customer, lag 3; "))
-        #expect(StatusLine.text([small], isEmbedded: true).hasPrefix("running; 1 customer, lag 3; "))
+        #expect(StatusLine.text([small], terms: .embeddedLog).hasPrefix("running; 1 customer, lag 3; "))
     }
 
     @Test func problemsAppearInTheStatusLine() {

@@ -94,9 +94,9 @@ extension Configuration {
         return "http://\(settings.cockpit.hostNames.first?.value ?? Configuration.hostName()):\(port)"
     }
 
-    /// With a data folder, a relative path starts at the configuration file, so that a shop can be moved as a whole.
+    /// Where the relative path of a secret starts.
     var secretsFolder: String {
-        guard settings.data != nil, let file = resolvedPath(settings.file) else { return "" }
+        guard settings.hasMovableFolder, let file = resolvedPath(settings.file) else { return "" }
         return String(file[...(file.lastIndex(of: "/") ?? file.startIndex)])
     }
 

@@ -96,7 +96,7 @@ extension Configuration {
         var options = SourceWatch.Options(
             topics: inputSources.map(\.topic), secondary: secondaryTopics,
             holdsActions: settings.contact.waitsForOrders != nil)
-        options.hasSpool = settings.receive.spool != nil && settings.data == nil && version.clockMode == .wall
+        options.hasSpool = settings.receive.spool != nil && version.clockMode == .wall
         let hasVendor = inputSources.contains { source in
             let input = settings.inputs.first { $0.topic.value == source.topic }
             return source.sales != nil && input?.isGeneral == false && input?.isTracker == false

@@ -18,10 +18,7 @@ extension Configuration {
         let advice =
             "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
         if settings.address == running.settings.address { return [advice] }
-        if settings.data != nil || running.settings.data != nil {
-            return ["\(advice). To take the state along, follow docs/tasks/move.md instead"]
-        }
-        return ["\(advice). If the new brokers are another cluster, follow docs/tasks/move.md instead"]
+        return ["\(advice). To take the state to another folder or another cluster, follow docs/tasks/move.md instead"]
     }
 
     /// Returns the topics of the new inputs, or none if an input of `running` is gone or is read in another way.

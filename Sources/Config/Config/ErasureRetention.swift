@@ -30,7 +30,7 @@ package struct ErasureRetention: Sendable {
         self.policy = policy
         outputs = configuration.outputs
         // The embedded log also looks after a topic of profiles that were turned off.
-        let hasProfiles = configuration.version.writesProfiles || configuration.settings.data != nil
+        let hasProfiles = configuration.version.writesProfiles || configuration.settings.ownsAllTopics
         compacted = [outputs.intake] + (hasProfiles ? [outputs.profiles] : [])
         bootstrap = configuration.settings.kafka.bootstrap
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)

@@ -30,8 +30,8 @@ package final class Cockpit: Sendable {
         /// The URL at which users open the cockpit, for the links in the monthly report.
         package var publicURL: String?
         package var source = DataSource.daemon
-        /// Whether the topics are in the embedded log. The page then does not list the shards.
-        package var isEmbedded = false
+        /// Whether the page lists the shards.
+        package var describesCluster = true
         /// It names the addresses that are nobody's inbox.
         package var identity: IdentityPolicy?
         package var commands: ServerCommands?

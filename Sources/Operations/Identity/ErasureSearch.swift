@@ -202,8 +202,7 @@ package struct ErasureSearch {
                     report.deadline = erasure.erasedAt + policy.within
                 }
             }
-            // The embedded log has only rfmd's topics, among them the inputs.
-            let names = topics.counts.keys.filter { topics.brokers.isEmbedded || ownTopics.contains($0) }
+            let names = topics.counts.keys.filter { configuration.settings.ownsAllTopics || ownTopics.contains($0) }
             let places = names.sorted().map { searchTopic($0, topics) }
             report.places += places
         } catch { report.places.append(Place(kind: .topic, name: "all topics", failure: error.text)) }

@@ -30,10 +30,9 @@ struct ImportOwnerRegistration {
         shop = configuration.ownerShop(among: sources)
     }
 
-    /// Returns true if another source may report any of these sales. A shop under `rfmd serve` usually adds its sources
-    /// after the import.
+    /// Returns true if another source may report any of these sales.
     func expectsOtherSources(_ importer: Importer) -> Bool {
-        client.isEmbedded || importer.expectsOtherSources
+        configuration.settings.beginsWithImport || importer.expectsOtherSources
             || configuration.inputSources.contains { $0.sales?.hasOtherSources == true }
     }
 

@@ -209,7 +209,9 @@ package struct ImportSender {
     private func awaitEarlierImport(_ importer: Importer, _ topic: String, _ live: LiveTopics) throws(TextFailure)
         -> String
     {
-        guard configuration.identity != nil, client.isEmbedded || importer.hasOtherNames else { return "" }
+        guard configuration.identity != nil, configuration.settings.beginsWithImport || importer.hasOtherNames else {
+            return ""
+        }
         if try live.awaitIntake(in: topic) { return "" }
         return
             "Warning: rfmd has not yet read all of '\(topic)'. If that holds another source's export, a buyer may stay two "
@@ -296,7 +298,9 @@ package struct ImportSender {
     /// Returns advice on how to create a missing topic. The daemon creates the intake's topics, but never an input that
     /// it reads directly.
     private func advice(onMissing topic: String, _ live: LiveTopics) -> String {
-        if hasIntake || client.isEmbedded { return "Start `\(options.startCommand)` first to create it" }
+        if hasIntake || configuration.settings.ownsAllTopics {
+            return "Start `\(options.startCommand)` first to create it"
+        }
         // All inputs must have the same number of partitions.
         let partitions = configuration.version.mappings.compactMap { live.counts[$0.topic] }.first
         return

@@ -4,9 +4,9 @@ import Config
 import HTTPClient
 import HTTPServer
 import Model
-import Processes
 import Settings
 import Threads
+import Worker
 
 package struct CockpitClient {
     /// Receives a successful response's body in parts, instead of `Response.body`. It returns false to stop reading.
@@ -60,9 +60,7 @@ package struct CockpitClient {
 
     package func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(TextFailure) -> Response {
         guard isReachable else {
-            let commands =
-                configuration.settings.data == nil
-                ? "systemctl start rfmd-cockpit, or rfmd cockpit" : "systemctl start \(ServeUnit.name), or rfmd serve"
+            let commands = configuration.settings.terms.cockpitCommands
             throw TextFailure(
                 text:
                     "cannot reach the cockpit at \(socket): start it (\(commands)), or run this command as a user with permission to open the socket"

@@ -19,7 +19,7 @@ extension Cockpit.Options {
         }
         fitHorizon = configuration.fitHorizon
         identity = configuration.identity
-        isEmbedded = configuration.settings.data != nil
+        describesCluster = configuration.settings.terms.describesCluster
         playbookLabels = configuration.playbookLabels
         shopName = settings.report.shop
         publicURL = configuration.settings.deliver.cockpitURL?.value

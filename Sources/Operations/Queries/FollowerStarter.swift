@@ -18,7 +18,7 @@ package final class FollowerStarter {
 
     package init(_ configuration: Configuration, reportFolder: String, _ log: FollowerLog) {
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-cockpit", onLog: log.logger.librdkafkaHandler)
+            instance: "\(configuration.instance)-cockpit", onLog: log.logger.librdkafkaHandler())
         setup = FollowerSetup(
             configuration: configuration, client: client, reportFolder: reportFolder, observe: { log.observe($0) })
         partitionCounter = TopicPartitionCounter(client)
@@ -36,11 +36,13 @@ package final class FollowerStarter {
                     shards.start(followers)
                     (hasStarted, partitions) = (true, partitionCounts)
                 } else {
-                    let advice = setup.client.isEmbedded ? "'rfmd status' says why" : "start the daemon"
-                    shards.wait(for: "there is no journal '\(journal)' yet: \(advice)")
+                    shards.wait(
+                        for:
+                            "there is no journal '\(journal)' yet, because the daemon has not started: 'rfmd status' says why"
+                    )
                 }
             } catch { shards.wait(for: error.text) }
-        } catch { shards.wait(for: (setup.client.isEmbedded ? "" : "no response from the brokers: ") + error.text) }
+        } catch { shards.wait(for: setup.client.terms.clusterDetail("no response from the brokers: ") + error.text) }
         nextAttemptAt = TrustedClock.monotonic() + FollowerStarter.retryIntervalMilliseconds
     }
 }

@@ -3,6 +3,7 @@ import Backup
 import Folders
 import Model
 import TextIO
+import Worker
 
 package enum BackupVerification {
     package static func run(_ path: String) throws(TextFailure) {
@@ -15,7 +16,7 @@ package enum BackupVerification {
             text: "the backup is intact, but incomplete:\n\(missing)Fix the cause, and make a new backup.")
     }
 
-    package static func summary(_ manifest: BackupManifest, isEmbedded: Bool = false) -> String {
+    package static func summary(_ manifest: BackupManifest, terms: TransportTerms = .kafka) -> String {
         let waiting = [BackupTopic.events, .relay, .requests].reduce(0) { $0 &+ (manifest.records[$1.rawValue] ?? 0) }
         let counts: KeyValuePairs = [
             "partitions": manifest.partitions, "customers": manifest.customers, "aliases": manifest.aliases,
@@ -27,7 +28,7 @@ package enum BackupVerification {
             ["cluster", manifest.clusterID.isEmpty ? "unknown" : manifest.clusterID],
         ]
         rows += counts.map { [$0, String($1)] }
-        if isEmbedded { rows.removeAll { ["group", "cluster", "partitions"].contains($0[0]) } }
+        if !terms.describesCluster { rows.removeAll { ["group", "cluster", "partitions"].contains($0[0]) } }
         for (topic, positions) in manifest.sources.sorted(by: { $0.key < $1.key }) {
             let latest = positions.compactMap { $0.previous?.timestamp }.filter(BackupFormat.times.contains).max()
             rows.append(["input", topic + (latest.map { ", read up to \(CivilTime.text($0))" } ?? "")])

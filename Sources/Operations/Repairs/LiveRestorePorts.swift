@@ -108,7 +108,7 @@ extension RestoreOptions {
             sources: configuration.sources.map(\.topic))
         editing = configuration.editableRules
         (ladders, optionalOutputs) = (configuration.possibleLadders, configuration.optionalOutputs)
-        (partitions, isEmbedded) = (configuration.eventPartitions, configuration.settings.data != nil)
+        (partitions, ownsInputs) = (configuration.eventPartitions, configuration.settings.ownsAllTopics)
         if configuration.settings.destinations.contains(where: { $0.kind != .postgres }) {
             contactsCustomers = true
         }

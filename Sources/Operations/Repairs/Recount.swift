@@ -102,7 +102,7 @@ package struct Recount {
     /// The history of a shop on the embedded log usually comes from an import, which no input holds. Scripts for Kafka
     /// rely on a recount that does not ask.
     private func requireChoiceAboutImports() throws(TextFailure) {
-        guard client.isEmbedded, !configuration.sources.isEmpty else { return }
+        guard configuration.settings.beginsWithImport, !configuration.sources.isEmpty else { return }
         if choices.keepsOrders || choices.acceptsLoss || choices.isFromScratch { return }
         throw TextFailure(
             text: "a recount deletes all imported orders. Use --keep-orders to keep them, "
@@ -121,7 +121,7 @@ package struct Recount {
 
     private func confirmDeletion(_ inputs: RecountInputs) throws(TextFailure) {
         var owner = configuration.stateOwner
-        if !client.isEmbedded && inputs.hasState && inputs.snapshotTime == nil {
+        if configuration.settings.hasRemoteTopics && inputs.hasState && inputs.snapshotTime == nil {
             owner += "\nIts snapshots are not in snapshots.folder, so the state may belong to another installation."
         }
         if !confirm("\(owner)\nDelete its state, and recount?") { throw TextFailure(text: "nothing was changed") }

@@ -164,7 +164,7 @@ package final class RestoreSource {
         if let found, let (shards, times) = composed.fromSnapshots {
             let period = Set([times.lowerBound, times.upperBound]).sorted().map(CivilTime.text).joined(
                 separator: " to ")
-            let isWhole = options.isEmbedded && shards == 1
+            let isWhole = !configuration.settings.terms.describesCluster && shards == 1
             let customers = isWhole ? "customers" : "customers of \(shards.counted("partition"))"
             choices.append(
                 "Take the \(customers) from the snapshots in \(found.folders[0]), "

@@ -28,10 +28,11 @@ package struct StateDeletion {
     private func waitWhile(_ isInUse: (any Brokers) throws(TransportFailure) -> Bool) throws(TransportFailure) {
         let until = TrustedClock.monotonic() + configuration.sessionTimeoutMilliseconds + 15_000
         var hasReportedWait = false
+        let log = client as? LocalLog
         for group in [client, client.ofIntake] {
-            while try isInUse(group) || (client as? LocalLog)?.isServed == true {
-                if client.isEmbedded {
-                    throw .fatal("rfmd is running on \(client.address): stop it, and run this command again")
+            while try isInUse(group) || log?.isServed == true {
+                if let log {
+                    throw .fatal("rfmd is running on \(log.folder): stop it, and run this command again")
                 }
                 if TrustedClock.monotonic() > until {
                     throw .fatal(
@@ -129,7 +130,7 @@ package struct StateDeletion {
 extension Configuration {
     /// A sentence that says whose state a command is about to delete.
     package var stateOwner: String {
-        let place = settings.data == nil ? "of the group '\(settings.kafka.group)' at" : "in"
+        let place = settings.terms.describesCluster ? "of the group '\(settings.kafka.group)' at" : "in"
         return "This is the shop \(place) \(settings.address), configured by \(absolutePath(settings.file))."
     }
 

@@ -48,15 +48,13 @@ package struct LostTopicCheck: Sendable {
             try !hasJournal()
         {
             let cause =
-                client.isEmbedded
-                ? "so the log is lost, unless 'data' or outputs.topics is wrong"
-                : "so the cluster is lost, unless kafka.bootstrap or outputs.topics is wrong"
+                "so the \(client.terms.store) is lost, unless \(client.terms.addressKey) or outputs.topics is wrong"
             return "there is no journal, but snapshots: \(client.address) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', \(cause)"
         }
         if BackupFolder(configuration.settings).onlyState != nil, try !hasJournal() {
             return "there is no journal and no snapshot, but a backup"
-                + (client.isEmbedded ? ", so the data in \(client.address) is lost, unless 'data' is wrong" : "")
+                + ", so the data in \(client.address) is lost, unless \(client.terms.addressKey) is wrong"
         }
         let checksIntake = !configuration.sources.isEmpty && !allowsRebuild
         if checksIntake, try isEmpty(outputs.intake), try !isEmpty(outputs.events), try hasJournal() {

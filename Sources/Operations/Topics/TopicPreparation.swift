@@ -369,6 +369,6 @@ extension TopicPreparation {
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
         lostTopicCheck = LostTopicCheck(configuration: configuration)
-        local = configuration.settings.data == nil ? nil : configuration
+        local = configuration.settings.ownsAllTopics ? configuration : nil
     }
 }

@@ -24,7 +24,7 @@ package struct LocalLog: Brokers {
 
     package var folder: String { dataFolder.path }
     package var address: String { folder }
-    package var isEmbedded: Bool { true }
+    package var terms: TransportTerms { .embeddedLog }
     package var transactionTimeoutMilliseconds: Int64 { 0 }
     package var heartbeatMilliseconds: Int64 { 0 }
 

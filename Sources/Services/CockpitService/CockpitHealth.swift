@@ -10,10 +10,10 @@ import Worker
 
 final class CockpitHealth: Sendable {
     private let shards: FollowedShards
-    private let isEmbedded: Bool
+    private let terms: TransportTerms
     private let requestDurations = Mutex(DurationHistogram())
 
-    init(_ shards: FollowedShards, isEmbedded: Bool) { (self.shards, self.isEmbedded) = (shards, isEmbedded) }
+    init(_ shards: FollowedShards, _ terms: TransportTerms) { (self.shards, self.terms) = (shards, terms) }
 
     /// Handles the metrics and health routes, and passes every other request to `fallback`.
     func respond(_ request: HTTPRequest, _ fallback: () -> HTTPResponse) -> HTTPResponse {
@@ -50,7 +50,9 @@ final class CockpitHealth: Sendable {
                     ? "none discovered yet" : reason.map { "\(unavailable.count) of \(all.count) unavailable; \($0)" }
             ),
         ]
-        if isEmbedded { checks = [.init("customers", all.isEmpty ? "not loaded yet" : unavailable.first?.problem)] }
+        if !terms.describesCluster {
+            checks = [.init("customers", all.isEmpty ? "not loaded yet" : unavailable.first?.problem)]
+        }
         if maxLagSeconds < .max {
             let behind = (all.compactMap(\.lagMilliseconds).max() ?? 0) / 1_000
             checks.append(.init("behind", behind <= maxLagSeconds ? nil : "\(behind) s"))

@@ -37,7 +37,7 @@ package struct CockpitProcess {
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
         if let problem = ProcessSetup.checkResourceLimits() { return fail(problem) }
-        if configuration.settings.data == nil { ProcessSetup.keepFreedMemory() }
+        if configuration.settings.keepsFreedMemory { ProcessSetup.keepFreedMemory() }
         let pathAdvice =
             ProcessSetup.isSystemdService || configuration.settings.data != nil
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configuration.settings.file)

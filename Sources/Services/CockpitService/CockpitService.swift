@@ -103,7 +103,7 @@ package final class CockpitService {
         } else {
             let authenticator = Authenticator(hostNames: settings.hostNames.map(\.value), tokens: stores.tokens)
             let server = CockpitServer(cockpit, authenticator, stores.users)
-            let health = CockpitHealth(shards, isEmbedded: configuration.settings.data != nil)
+            let health = CockpitHealth(shards, configuration.settings.terms)
             listeners = CockpitListeners(settings, server, health, stores.users, logger)
         }
         starter = FollowerStarter(configuration, reportFolder: CockpitService.reportFolder, FollowerLog(logger: logger))

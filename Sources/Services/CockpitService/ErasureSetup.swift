@@ -23,7 +23,7 @@ extension StoreEraser {
                 [("reason", reason)], id: "erasure \(reason)")
         }
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-erased", onLog: logger.librdkafkaHandler)
+            instance: "\(configuration.instance)-erased", onLog: logger.librdkafkaHandler())
         let erased = ErasedIDs(
             topic: configuration.outputs.erased, zone: configuration.version.zone,
             reader: { [client] () throws(TransportFailure) in try client.reader() })

@@ -80,7 +80,7 @@ package final class DaemonProcess {
             host.board.post(.daemon) { health.status }
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }
-            if !client.isEmbedded { ProcessSetup.keepFreedMemory() }
+            if configuration.settings.keepsFreedMemory { ProcessSetup.keepFreedMemory() }
             let storage = try makeSnapshotStorage(client.instance)
             let (topics, cluster) = try prepareTopics(client, storage)
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
@@ -147,14 +147,8 @@ package final class DaemonProcess {
 
     private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
         // librdkafka's verbose output is hidden unless the operator has set its `debug` property.
-        let verboseLevel: LogLevel =
-            configuration.settings.kafka.properties.contains { $0.name == "debug" } ? .info : .debug
-        return { [logger] level, facility, text in
-            logger.log(
-                level <= 4 ? .warning : verboseLevel, .librdkafka, "librdkafka",
-                [("facility", facility), ("text", text)],
-                id: "librdkafka \(facility)")
-        }
+        let isDebugging = configuration.settings.kafka.properties.contains { $0.name == "debug" }
+        return logger.librdkafkaHandler(verboseLevel: isDebugging ? .info : .debug)
     }
 
     // MARK: Start-up
@@ -213,8 +207,7 @@ package final class DaemonProcess {
         }
         let lookup = TopicLookup(preparation)
         defer { lookup.stop() }
-        notifier.status(
-            client.isEmbedded ? "opening \(client.address)" : "waiting for the brokers at \(client.address)")
+        notifier.status("\(client.terms.connecting) \(client.address)")
         var nextNotifyAt: Int64 = 0
         while true {
             // On a stop signal, do not wait for the thread that prepares the topics. That thread and its Kafka client
@@ -277,11 +270,14 @@ package final class DaemonProcess {
             if TrustedClock.monotonic() >= nextNotifyAt {
                 nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
                 if isAlive { notifier.watchdog() }
-                let (workers, isEmbedded) = (service.workers.map(\.status), configuration.settings.data != nil)
-                notifier.status(StatusLine.text(workers, intake: service.intake?.status, isEmbedded: isEmbedded))
+                let workers = service.workers.map(\.status)
+                notifier.status(
+                    StatusLine.text(workers, intake: service.intake?.status, terms: configuration.settings.terms))
                 health.recordLag(of: workers)
                 // A new shop cannot have a fit before it has customers, and an import brings both.
-                let isNewShop = isEmbedded && workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
+                let isNewShop =
+                    configuration.settings.beginsWithImport
+                    && workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
                 let fits = service.fitStatus.flatMap { isNewShop && $0.inForce == nil ? nil : $0 }
                 fits?.log(after: loggedFits, to: logger)
                 loggedFits = fits

@@ -6,17 +6,19 @@ import Worker
 
 enum StatusLine {
     /// Returns the line that `systemctl status` shows. On the embedded log, it does not mention the shards.
-    static func text(_ workers: [WorkerStatus], intake: WorkerStatus? = nil, isEmbedded: Bool = false) -> String {
+    static func text(_ workers: [WorkerStatus], intake: WorkerStatus? = nil, terms: TransportTerms = .kafka) -> String {
         if let problem = workers.compactMap(\.connectionProblem).first { return "waiting for a broker: \(problem)" }
         let shards = workers.flatMap(\.shards)
         let lags = shards.map(\.lag)
         let lag = lags.contains(nil) ? "unknown" : String(lags.compactMap { $0 }.reduce(0, +))
         let phases = Set(workers.map(\.phase.rawValue)).sorted().joined(separator: ", ")
         let replayingCount = shards.count { $0.isReplaying || $0.isCatchingUp }
-        let replaying = replayingCount == 0 ? "" : isEmbedded ? "catching up, " : " (\(replayingCount) catching up)"
+        let replaying = replayingCount == 0 ? "" : " (\(replayingCount) catching up)"
         let customers = shards.map(\.customers).reduce(0, +)
         let (counts, totals) = sum(workers)
-        let shardSummary = isEmbedded ? replaying : "\(shards.count.counted("shard"))\(replaying), "
+        let shardSummary =
+            terms.describesCluster
+            ? "\(shards.count.counted("shard"))\(replaying), " : replayingCount > 0 ? "catching up, " : ""
         var line =
             "\(phases); \(shardSummary)"
             + "\(customers.counted("customer")), lag \(lag); "
@@ -25,7 +27,7 @@ enum StatusLine {
         if totals.recoveries > 0 { line += ", recoveries \(totals.recoveries)" }
         for reason in RejectionReason.shardLimits where counts[reason] > 0 {
             let fullShardCount = workers.flatMap(\.limitsReached).filter { $0.reason == reason }.count
-            line += ", \(reason.name) \(counts[reason])\(isEmbedded ? "" : " in \(fullShardCount.counted("shard"))")"
+            line += ", \(reason.name) \(counts[reason])" + terms.clusterDetail(" in \(fullShardCount.counted("shard"))")
         }
         if totals.snapshotWaits > 0 { line += ", snapshot waits \(totals.snapshotWaits)" }
         if let intake { line += "; \(text(intake: intake))" }

@@ -27,7 +27,7 @@ extension FeedPorts {
     package init(_ configuration: Configuration, cockpitFeed: String, _ logger: Logger, counts: [String: Int32]? = nil)
     {
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-\(cockpitFeed)", onLog: logger.librdkafkaHandler)
+            instance: "\(configuration.instance)-\(cockpitFeed)", onLog: logger.librdkafkaHandler())
         let (name, clock, counter) = (client.instance, TrustedClock(), TopicPartitionCounter(client))
         self.init(
             source: { try client.consumer(name: name, prefetch: .init(followedPartitions: $0), clock: clock) },

@@ -35,7 +35,7 @@ package final class ReceiverProcess {
 
     package init(_ configuration: Configuration, on host: any ServiceHost) {
         (startedWith, self.host) = (configuration, host)
-        status = ReceiverStatus(WebhookNotes(configuration.settings))
+        status = ReceiverStatus(WebhookNotes(configuration.settings), terms: configuration.settings.terms)
     }
 
     package func run() throws(SettingsProblems) -> Int32 {
@@ -73,9 +73,8 @@ package final class ReceiverProcess {
         if let problem = ProcessSetup.checkResourceLimits() { throw TextFailure(text: problem) }
         ProcessMetrics.recordStart()
         let settings = configuration.settings.receive
-        let isEmbedded = configuration.settings.data != nil
-        let spoolLock = try isEmbedded ? nil : settings.spool.map(claimSpool)
-        status.state.withLock { [spool] in ($0.isEmbedded, $0.spool) = (isEmbedded, spool) }
+        let spoolLock = try settings.spool.map(claimSpool)
+        status.state.withLock { [spool] in $0.spool = spool }
         let monitor = try listen(settings.monitor) { [status] in try HTTPServer(at: $0) { status.respond($0) } }
         let server = try listen(settings.listen) {
             try PolledHTTPServer(at: $0, maxBufferedBytes: maxBufferedBytes, onLimit: record, handler: handle)
@@ -84,7 +83,7 @@ package final class ReceiverProcess {
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-receive", onLog: logger.librdkafkaHandler)
+            instance: "\(configuration.instance)-receive", onLog: logger.librdkafkaHandler())
         let watcher = watchTopics(client, readyFields: fields)
         defer { watcher.requestStop() }
         let forwarder = spool.map { forward($0, to: client) }

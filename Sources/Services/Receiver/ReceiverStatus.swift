@@ -26,7 +26,6 @@ final class ReceiverStatus: Sendable {
         var neededTopics: [String] = []
         /// The topics that the brokers last listed, or nil if none responded.
         var knownTopics: [String: Int32]?
-        var isEmbedded = false
         /// Why the embedded log cannot store a webhook, if it cannot.
         var logProblem: String?
         var spool: Spool?
@@ -34,9 +33,13 @@ final class ReceiverStatus: Sendable {
 
     let state = Mutex(State())
     let watch: WebhookWatch
+    private let terms: TransportTerms
     private var spool: Spool? { state.withLock { $0.spool } }
 
-    init(_ notes: WebhookNotes? = nil) { watch = WebhookWatch(notes) }
+    init(_ notes: WebhookNotes? = nil, terms: TransportTerms = .kafka) {
+        watch = WebhookWatch(notes)
+        self.terms = terms
+    }
 
     /// Starts each new counter at zero, so that Prometheus sees its first increase.
     func use(_ routes: [ReceiveRoute]) {
@@ -162,7 +165,7 @@ final class ReceiverStatus: Sendable {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
         case "/health": return report.response
         case "/readyz":
-            let store = state.withLock { $0.spool != nil ? "spool" : $0.isEmbedded ? "log" : "kafka" }
+            let store = spool != nil ? "spool" : terms.receiverCheck
             let paths = request.parameters["verbose"] == nil ? [] : unknownPaths
             let notes = backlog + paths.map { "[!]webhook: \($0)\n" }.joined()
             return HealthCheck.response([HealthCheck(store, problem)], request, notes: notes)

@@ -75,7 +75,7 @@ package final class DeliveryService: Sendable {
         self.folder = folder
         lock = try SenderLock(folder)
         let client = configuration.brokers(
-            instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler)
+            instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler())
         (self.client, self.logger) = (client, logger)
         startedWith = configuration
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }

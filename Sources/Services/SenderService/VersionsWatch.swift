@@ -35,7 +35,7 @@ final class VersionsWatch: Sendable {
     convenience init(_ file: Configuration, _ client: any Brokers, _ logger: Logger) {
         self.init(file, logger) { [topic = file.outputs.versions] () throws(TransportFailure) in
             guard try client.topics()[topic] != nil else {
-                throw .denied("start the daemon\(client.isEmbedded ? "" : ", or grant this user the Read ACL")")
+                throw .denied("start the daemon" + client.terms.clusterDetail(", or grant this user the Read ACL"))
             }
             return try client.reader("versions")
         }

@@ -54,7 +54,7 @@ package final class ServeProcess {
 
     package init(_ configuration: Configuration, allowsRebuild: Bool, _ hooks: Hooks) {
         (self.allowsRebuild, self.hooks) = (allowsRebuild, hooks)
-        let routine = configuration.settings.data == nil ? [] : LogCode.clusterRoutine
+        let routine = configuration.settings.terms.describesCluster ? [] : LogCode.clusterRoutine
         let (logger, quietLogger) = (Logger(demoting: routine), Logger(demoting: routine.union(LogCode.saidByDaemon)))
         host = ProcessHost(logger)
         (daemon, cockpit) = (HostedService(.daemon, logger, board), HostedService(.cockpit, quietLogger, board))
@@ -67,7 +67,7 @@ package final class ServeProcess {
 
     package func run() -> Int32 {
         host.onReload = accepted.reload
-        if configuration.settings.data != nil { ProcessSetup.keepLittleFreedMemory() }
+        if !configuration.settings.keepsFreedMemory { ProcessSetup.keepLittleFreedMemory() }
         // The receiver starts first, and needs its topics. If this fails, so will the daemon, and say why.
         try? configuration.prepareDataFolder()
         var (nextReportAt, nextTrimAt): (Int64, Int64) = (0, 0)
@@ -79,7 +79,7 @@ package final class ServeProcess {
             nextReportAt = TrustedClock.monotonic() + 1_000
             report()
             jobs.poll(configuration, isDaemonReady: daemon.phase == .ready)
-            if TrustedClock.monotonic() < nextTrimAt || configuration.settings.data == nil { continue }
+            if TrustedClock.monotonic() < nextTrimAt || configuration.settings.keepsFreedMemory { continue }
             nextTrimAt = TrustedClock.monotonic() + 10_000
             ProcessSetup.returnFreedMemory()
         } while !host.wait(milliseconds: hasStarted && !accepted.isReloading ? 1_000 : 20)

@@ -263,3 +263,7 @@ final class DaemonFixture {
         }
     }
 }
+
+extension Brokers {
+    var isEmbedded: Bool { !terms.describesCluster }
+}

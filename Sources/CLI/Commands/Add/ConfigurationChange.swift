@@ -158,9 +158,8 @@ final class ConfigurationChange {
         "\(StatePaths.stem(folder: location.folder, name: location.name))-\(secret.fileName)"
     }
 
-    /// With a data folder, the path is relative, so that the shop can be moved as a whole.
     private func reference(to secret: Secret) -> String {
-        settings.data == nil ? file(of: secret) : NewConfigurationFile.split(file(of: secret)).name
+        settings.hasMovableFolder ? NewConfigurationFile.split(file(of: secret)).name : file(of: secret)
     }
 
     /// Only a URL may be given on the command line itself.

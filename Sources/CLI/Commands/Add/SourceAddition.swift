@@ -115,7 +115,7 @@ struct SourceAddition {
     /// it can only be missing if the user has removed it.
     private func declareFields(of input: InputSettings) {
         func isNew(_ field: String) -> Bool {
-            change.settings.data != nil && input.supplies(field) && !change.inputs.contains { $0.supplies(field) }
+            change.settings.beginsWithImport && input.supplies(field) && !change.inputs.contains { $0.supplies(field) }
         }
         let attributes = PortraitSchema.usual.attributes.filter { attribute in
             if attribute.type == .consent { return change.settings.schema.fields(of: .consent).isEmpty }
@@ -150,7 +150,7 @@ struct SourceAddition {
         } else {
             if routes.contains(where: { $0.path.value == path }) { throw conflict }
             // A running receiver would need a restart for this, so only the first route brings it.
-            if routes.isEmpty && change.settings.data == nil {
+            if routes.isEmpty && change.settings.hasRemoteTopics {
                 change.setDefault(["receive", "spool"], to: WebhookSetup.spool(change.statePaths))
             }
             change.editor.append(

@@ -40,7 +40,7 @@ enum BackupCommand {
             }
             (saved, problems) = result
         }
-        let summary = BackupVerification.summary(saved.manifest, isEmbedded: configuration.settings.data != nil)
+        let summary = BackupVerification.summary(saved.manifest, terms: configuration.settings.terms)
         if StreamFile.isStream(saved.path) {
             printError(summary)
         } else {

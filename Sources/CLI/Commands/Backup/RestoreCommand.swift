@@ -34,7 +34,7 @@ enum RestoreCommand {
         let isMove = former != nil && former?.id != ports.id
         var options = ports.options
         // Between two Kafka clusters, the inputs belong to the shop, which mirrors them.
-        options.movesInputs = isMove && (options.isEmbedded || former?.options.isEmbedded == true)
+        options.movesInputs = isMove && (options.ownsInputs || former?.options.ownsInputs == true)
         ports.createsInputs = options.movesInputs
         options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
@@ -53,7 +53,7 @@ enum RestoreCommand {
             return restore
         }
         // Check this before the plan is printed. For a running shop it would say that nothing will be missing.
-        if options.isEmbedded && !invocation.flags.contains("dry-run") { try files.checkServicesAreStopped() }
+        if options.ownsInputs && !invocation.flags.contains("dry-run") { try files.checkServicesAreStopped() }
         let keepsAccess = invocation.flags.contains("keep-access") || restore.plan.hasStayedStopped
         printOut(
             RestorePlanText(restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess).text

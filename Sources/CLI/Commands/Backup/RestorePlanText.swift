@@ -21,7 +21,7 @@ struct RestorePlanText {
     private var backup: BackupManifest { plan.backup }
     private var configuration: Configuration { ports.configuration }
     private var isElsewhere: Bool { backup.clusterID != ports.id }
-    private var isEmbedded: Bool { ports.deletion.client.isEmbedded }
+    private var terms: TransportTerms { configuration.settings.terms }
 
     var text: String {
         let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
@@ -32,7 +32,8 @@ struct RestorePlanText {
         ].joined()
         return [
             "\(origin) \(backup.customers.counted("customer"))",
-            isEmbedded ? "" : " of the group '\(backup.group)' in \(backup.partitions.counted("partition"))", ".\n\n",
+            terms.clusterDetail(" of the group '\(backup.group)' in \(backup.partitions.counted("partition"))"),
+            ".\n\n",
             section("The restore will:", steps), section("Reading resumes:", plan.resumptions),
             section("Files:", files.plan), harm.isEmpty ? reassurance : harm,
             section("Before you run 'rfmd resume':", beforeResuming), access,
@@ -58,7 +59,7 @@ struct RestorePlanText {
             "Put the customers into \(plan.partitions.counted("partition")), with snapshots in \(ports.folder).",
         ]
         // A log that replaces a lost one has another id, although it is in the same place.
-        if isEmbedded { steps = ["\(verb) the shop's data in \(client.address)."] }
+        if !terms.describesCluster { steps = ["\(verb) the shop's data in \(client.address)."] }
         steps += plan.createdInputs.map { "Create the input '\($0)'." } + source.steps
         if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
@@ -77,7 +78,7 @@ struct RestorePlanText {
         var doubts = plan.doubts + (backup.isFromSnapshotsAlone ? [] : plan.notes)
         if plan.unreadable.isEmpty { return doubts }
         doubts += entriesInLostTopics
-        let place = isEmbedded ? "any more" : "in \(plan.unreadable.joined(separator: ", "))"
+        let place = terms.describesCluster ? "in \(plan.unreadable.joined(separator: ", "))" : "any more"
         doubts.append(
             "What rfmd wrote since \(backup.timeText) cannot be read \(place). "
                 + "Your other systems lack the events that they had not yet received, and no playbook starts for that time."

@@ -22,7 +22,7 @@ extension Invocation {
 
     /// On Kafka, reading the state needs further permissions and the snapshots, so only --compare does it.
     func importMayReadState(_ configuration: Configuration) -> Bool {
-        let sendsLocally = flags.contains("send") && !flags.contains("dry-run") && configuration.settings.data != nil
+        let sendsLocally = flags.contains("send") && !flags.contains("dry-run") && configuration.settings.ownsAllTopics
         return sendsLocally || flags.contains("compare")
     }
 

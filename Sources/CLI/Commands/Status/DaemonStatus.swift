@@ -7,11 +7,11 @@ import Codec
 import Config
 import Daemon
 import Folders
-import Hosting
 import Intake
 import Model
 import Reporting
 import Supervisor
+import Telemetry
 import TextIO
 import Threads
 import Webhooks
@@ -26,14 +26,13 @@ struct DaemonStatus {
     /// The failed /readyz checks, which explain why records are not being processed. The list is empty if the daemon is
     /// ready.
     var failedChecks: [String]
-    /// On the embedded log, one process holds all shards, so the text does not mention them.
-    private let isEmbedded: Bool
+    private let terms: TransportTerms
 
     /// `readiness` is the body of /readyz?verbose, which has one line per check.
-    init(scrapedAt: Double, metrics: String, readiness: String, isEmbedded: Bool = false) {
+    init(scrapedAt: Double, metrics: String, readiness: String, terms: TransportTerms = .kafka) {
         (self.scrapedAt, scraped) = (scrapedAt, ScrapedMetrics(metrics))
         failedChecks = readiness.split(separator: "\n").filter { $0.hasPrefix("[-]") }.map { String($0.dropFirst(3)) }
-        self.isEmbedded = isEmbedded || scraped["log_bytes"] != nil
+        self.terms = terms
     }
 
     /// Splits a failed check of `rfmd serve` that is about one of its services.
@@ -77,7 +76,7 @@ struct DaemonStatus {
         lines += otherProblems.map { "problem: \($0)" }
         lines.append("")
         lines += TextTable.lines(summary(since: previous))
-        let shards = isEmbedded ? [] : shardRows(limit: rows)
+        let shards = terms.clusterDetail(shardRows(limit: rows))
         if !shards.isEmpty { lines += [""] + TextTable.lines(shards) }
         return lines.joined(separator: "\n") + "\n"
     }
@@ -93,8 +92,8 @@ struct DaemonStatus {
         let workerDeadLetters = scraped.sum("dead_letters_total")
         let deadLetters = DaemonStatus.counted(
             workerDeadLetters.map { $0 + (scraped.sum("intake_records_rejected_total") ?? 0) }, "dead letter")
-        let inShards = isEmbedded ? "" : " in \(counted("shards", "shard"))"
-        let isUnassigned = scraped["shards"] == 0 && !isEmbedded
+        let inShards = terms.clusterDetail(" in \(counted("shards", "shard"))")
+        let isUnassigned = scraped["shards"] == 0 && terms.describesCluster
         var rows = [
             [
                 "customers",
@@ -139,8 +138,7 @@ struct DaemonStatus {
         }
         if let time = scraped["backup_last_success_timestamp_seconds"] {
             let age = DaemonStatus.formatDuration(nowSeconds - time)
-            let command = isEmbedded ? "rfmd backup" : "systemctl start rfmd-backup"
-            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(command)' makes one"])
+            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(terms.backupCommand)' makes one"])
         }
         if scraped["edits_in_force"] ?? 0 > 0 {
             rows.append(["rules", "the file's, with \(counted("edits_in_force", "edit")); see 'rfmd edits'"])
@@ -163,7 +161,7 @@ struct DaemonStatus {
                 "intake",
                 runsHere == 1
                     ? intakeSummary
-                    : isEmbedded
+                    : !terms.describesCluster
                         ? "starting"
                         : failedChecks.isEmpty
                             ? "running in another process of the group" : "not running in this process",
@@ -223,9 +221,7 @@ struct DaemonStatus {
     }
 
     private func lag(_ records: String, _ seconds: String) -> String {
-        guard let lag = scraped.sum(records) else {
-            return isEmbedded ? "not known yet" : "unknown: no broker has reported the end offsets of the inputs"
-        }
+        guard let lag = scraped.sum(records) else { return "not known yet" }
         let age =
             scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.formatDuration($0)) old" : nil }
             ?? ""
@@ -249,7 +245,7 @@ struct DaemonStatus {
 
     private var snapshots: String {
         guard let oldest = scraped.all("snapshot_last_success_timestamp_seconds").map(\.value).min() else {
-            return isEmbedded ? "none written since the start" : "none yet for the assigned shards"
+            return "none written since the start"
         }
         let failures = scraped["snapshot_failures_total"] ?? 0
         return

@@ -23,7 +23,7 @@ extension RepairChoice {
     private init(_ configuration: Configuration, _ commands: OperatorCommands) {
         let (kafka, folder) = (configuration.settings.kafka, BackupFolder(configuration.settings))
         self.init(
-            commands: commands, bootstrap: configuration.settings.data == nil ? kafka.bootstrap : nil,
+            commands: commands, bootstrap: configuration.settings.hasRemoteTopics ? kafka.bootstrap : nil,
             group: kafka.group,
             sessionSeconds: configuration.sessionTimeoutMilliseconds / 1_000 + 1)
         (hasBackupFolder, hasBackup) = (folder.path != nil, folder.newest != nil)

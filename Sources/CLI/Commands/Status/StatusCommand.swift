@@ -92,7 +92,7 @@ struct StatusCommand {
             let metrics = try fetch("/metrics")
             var status = DaemonStatus(
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
-                readiness: try fetch("/readyz?verbose"), isEmbedded: settings.data != nil)
+                readiness: try fetch("/readyz?verbose"), terms: settings.terms)
             status.health = StatusBoard(hasAllServices: false).health(settings)
             // While its daemon is not running, `rfmd serve` answers without metrics.
             guard metrics.contains("rfmd_build_info") || status.isDaemonStopped else {

@@ -1,6 +1,7 @@
 // `rfmd topic append`: stores the lines of standard input in an input, and always says how far it got.
 import Config
 import Glibc
+import LocalLog
 import Model
 import Offline
 import Options
@@ -12,6 +13,7 @@ import Worker
 final class TopicAppender {
     private let topic: String
     private let brokers: any Brokers
+    private let hasRemoteTopics: Bool
     private let placement: RecordPlacement
     private let headers: [RecordHeader]
     private let signals = StopSignals()
@@ -33,12 +35,11 @@ final class TopicAppender {
             let inputs = configuration.inputTopics.joined(separator: ", ")
             throw invocation.usageError("'\(topic)' is not an input. The inputs are: \(inputs)")
         }
-        let brokers = configuration.brokers(instance: "append")
-        if brokers.isEmbedded, (try? brokers.topics())?[topic] == nil { try configuration.prepareDataFolder() }
+        if (try? configuration.localLog()?.topics())?[topic] == nil { try configuration.prepareDataFolder() }
         let live = try LiveTopics(configuration)
         defer { live.close() }
         let appender = try TopicAppender(
-            topic, brokers, RecordPlacement(input, configuration, live),
+            topic, configuration, RecordPlacement(input, configuration, live),
             isBackfill: invocation.flags.contains("backfill"))
         let lines = try LineReader(
             "-", allowsArrays: appender.placement.allowsArrays,
@@ -47,10 +48,12 @@ final class TopicAppender {
         try appender.append(lines)
     }
 
-    private init(_ topic: String, _ brokers: any Brokers, _ placement: RecordPlacement, isBackfill: Bool)
+    private init(_ topic: String, _ configuration: Configuration, _ placement: RecordPlacement, isBackfill: Bool)
         throws(TextFailure)
     {
-        (self.topic, self.brokers, self.placement) = (topic, brokers, placement)
+        (self.topic, self.placement) = (topic, placement)
+        brokers = configuration.brokers(instance: "append")
+        hasRemoteTopics = configuration.settings.hasRemoteTopics
         headers = isBackfill ? [RecordHeader("rfm-backfill", "true")] : []
         producer = try brokers.ask(brokers.producer(name: "append"))
     }
@@ -119,7 +122,7 @@ final class TopicAppender {
         let certain =
             "\(Self.lines(1, stored.line, "was", "were")) stored in '\(topic)' (\(stored.records.counted("record")))"
         // Brokers may have stored records that they did not confirm.
-        if pending.records > 0 && !brokers.isEmbedded {
+        if pending.records > 0 && hasRemoteTopics {
             let doubtful = "\(Self.lines(next, pending.line, "is", "are")) in doubt, and no later line was stored."
             return stored.records == 0 ? doubtful : "\(certain). \(doubtful)"
         }

@@ -96,7 +96,7 @@ struct ValidateCommand {
     }
 
     private static func requirements(_ configuration: Configuration, areWanted: Bool) -> String {
-        if configuration.settings.data != nil {
+        if configuration.settings.ownsAllTopics {
             return areWanted ? "\nWith 'data', rfmd creates all topics itself, and needs no ACLs.\n" : ""
         }
         // Scripts read the topics and ACLs from standard output. At a terminal they would bury the verdict.
@@ -299,7 +299,7 @@ struct ValidateCommand {
             let text =
                 "\(reason) Such records need the intake. Add this line to the input (\(path):\(written?.topic.location.line ?? 1)):"
             printOut(MappingAdvice.advice(text, "intake: true"))
-        } else if inspector.unknownKeys > 0 && configuration.settings.data == nil {
+        } else if inspector.unknownKeys > 0 && !configuration.settings.ownsAllTopics {
             let text =
                 "The file has no record keys. In Kafka, each record's key must be its customer id; use --topic to check. If the keys differ, add this line to the input: intake: true"
             printOut("\n\(TextTable.wrapped(text, indent: 0))\n")

@@ -47,6 +47,8 @@ extension SettingsLoader {
         place(&settings.cockpit.folder, at: "cockpit")
         place(&settings.cockpit.socket, at: "cockpit.socket")
         place(&settings.deliver.folder, at: "deliver")
+        // The log is always within reach, so a spool that remains from Kafka is not used.
+        settings.receive.spool = nil
     }
 }
 

@@ -32,7 +32,7 @@ extension Cockpit {
             json.bool("history", history != nil)
             json.bool("segments", options.segments != nil)
             options.source.write(to: json)
-            if options.isEmbedded { json.bool("embedded", true) }
+            if !options.describesCluster { json.bool("embedded", true) }
             options.commands?.write(to: json)
         }
     }

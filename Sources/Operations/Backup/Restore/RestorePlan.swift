@@ -88,7 +88,7 @@ package struct RestorePlan {
         // With one partition, the intake's partitioner has placed nobody, so the new shards are free to use another.
         let known = placement.flatMap { backup.partitions > 1 ? [$0] : nil } ?? survey.partitioners
         // Only rfmd writes to the embedded log, always with murmur2, so the customers must be placed in that way.
-        let isFixed = options.isEmbedded && !options.isRecount && !options.directInputs.isEmpty
+        let isFixed = options.ownsInputs && !options.isRecount && !options.directInputs.isEmpty
         try choosePartitioner(isFixed ? [.murmur2] : known, survey)
     }
 
@@ -276,7 +276,7 @@ package struct RestorePlan {
         {
             let time = CivilTime.text(since)
             doubts.append(
-                options.isEmbedded
+                options.ownsInputs
                     ? "\(topic): orders and other records since \(time). Import a new export after the restore."
                     : "\(topic): records since \(time) that only the former topic received")
         }

@@ -28,7 +28,7 @@ package struct RestoreOptions {
     /// Whether the restore copies the unread records of the former cluster's inputs, and creates missing inputs.
     package var movesInputs = false
     /// Whether the restored cluster is the embedded log, whose inputs only rfmd writes.
-    package var isEmbedded = false
+    package var ownsInputs = false
     package var acceptsLoss = false
     /// Whether rfmd may send messages to customers. Otherwise a restore that loses records need not pause actions.
     package var contactsCustomers: Bool

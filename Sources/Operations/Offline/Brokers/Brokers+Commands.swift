@@ -6,8 +6,8 @@ import Worker
 
 extension Brokers {
     package func failure(_ failure: TransportFailure) -> TextFailure {
-        guard case .retriable(let text) = failure, !isEmbedded else { return TextFailure(text: failure.text) }
-        return TextFailure(text: "no response from the brokers at \(address): \(text)")
+        guard case .retriable(let text) = failure else { return TextFailure(text: failure.text) }
+        return TextFailure(text: terms.clusterDetail("no response from the brokers at \(address): ") + text)
     }
 
     /// Makes a request, and words its failure for the user.

@@ -40,7 +40,7 @@ package final class LiveTopics {
         guard let count = counts[topic] else {
             let others = counts.keys.filter { !$0.hasPrefix("__") }.sorted()
             let hint = Spelling.nearest(topic, among: others).map { "; did you mean '\($0)'?" } ?? ""
-            let otherCause = brokers.isEmbedded ? "" : ", or this user is not authorised to see it"
+            let otherCause = brokers.terms.clusterDetail(", or this user is not authorised to see it")
             throw TextFailure(text: "there is no topic '\(topic)' at \(brokers.address)\(otherCause)\(hint)")
         }
         return count

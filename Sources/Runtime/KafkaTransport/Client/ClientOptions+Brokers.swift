@@ -6,7 +6,7 @@ import Worker
 
 extension ClientOptions: Brokers {
     package var address: String { bootstrap }
-    package var isEmbedded: Bool { false }
+    package var terms: TransportTerms { .kafka }
 
     package mutating func expect(maxRecordBytes: Int, maxBatchBytes: Int) {
         (self.maxRecordBytes, self.maxBatchBytes) = (maxRecordBytes, maxBatchBytes)

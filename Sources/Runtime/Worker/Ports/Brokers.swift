@@ -6,8 +6,7 @@ import Threads
 package protocol Brokers: Sendable {
     /// The bootstrap servers, or the folder of the embedded log.
     var address: String { get }
-    /// True for the embedded log, whose users must not be sent to look after brokers.
-    var isEmbedded: Bool { get }
+    var terms: TransportTerms { get }
     var group: String { get set }
     var instance: String { get }
     /// How long a transaction may stay open, in ms.

@@ -29,10 +29,9 @@ package final class HealthEndpoints: Sendable {
     private let stallLimitMilliseconds: Int64
     private let caughtUpAt = Atomic(TrustedClock.monotonic())
     private let log: LocalLog?
+    private let terms: TransportTerms
     private let stateFolder: String
     private let otherServices: OtherServices
-
-    private var isEmbedded: Bool { log != nil }
 
     package init(
         stallLimitMilliseconds: Int64, _ configuration: Configuration,
@@ -41,6 +40,7 @@ package final class HealthEndpoints: Sendable {
         self.otherServices = otherServices
         self.stallLimitMilliseconds = stallLimitMilliseconds
         log = configuration.localLog()
+        terms = configuration.settings.terms
         stateFolder = configuration.settings.stateFolder
         settings = Mutex(DaemonMetrics.Settings(configuration))
     }
@@ -82,9 +82,9 @@ package final class HealthEndpoints: Sendable {
             problems.append(HealthProblem(.logDamaged, damage, remedy: "follow docs/serve.md to restore the log"))
         }
         if let free = Folder.freeBytes(at: stateFolder), free < 1 << 30 {
-            let harm = isEmbedded ? "webhooks are refused" : "snapshots fail"
             let text = "only \(free >> 20) MiB is free on the disk of \(stateFolder)"
-            problems.append(HealthProblem(.diskNearlyFull, text, remedy: "free some space before \(harm)"))
+            problems.append(
+                HealthProblem(.diskNearlyFull, text, remedy: "free some space before \(terms.harmOfFullDisk)"))
         }
         return problems
     }
@@ -124,14 +124,12 @@ package final class HealthEndpoints: Sendable {
         let workers = service.workers.map(\.status)
         let otherPhases = Set(workers.map(\.phase)).subtracting([.running]).map(\.rawValue).sorted()
         var checks: [HealthCheck] = [
-            .init(
-                isEmbedded ? "log" : "brokers",
-                service.sweeper?.status.problem ?? workers.compactMap(\.connectionProblem).first),
+            .init(terms.daemonCheck, service.sweeper?.status.problem ?? workers.compactMap(\.connectionProblem).first),
             .init("recovered", otherPhases.isEmpty ? nil : otherPhases.joined(separator: ", ")),
         ]
         let catchingUp = workers.flatMap(\.shards).count(where: \.isCatchingUp)
         if catchingUp > 0 {
-            checks.append(.init("restore", isEmbedded ? "catching up" : "\(catchingUp.counted("shard")) catching up"))
+            checks.append(.init("restore", terms.clusterDetail("\(catchingUp.counted("shard")) ") + "catching up"))
         }
         if let intake = service.intake?.status {
             let isRunning = intake.phase == .running
