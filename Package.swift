@@ -169,7 +169,7 @@ let package = Package(
             ]),
         library(
             "Operations/DeadLetters",
-            ["Model", "Codec", "Threads", "TextIO", "Intake", "Worker", "Delivery", "Offline"]),
+            ["Model", "Codec", "Threads", "Intake", "Worker", "Delivery", "Offline"]),
         library(
             "Operations/Repairs",
             [
@@ -370,7 +370,7 @@ let package = Package(
             "IntakeTests",
             [
                 "Config", "Offline", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Import", "LocalLog",
-                "Options", "TestSupport", "Threads", "ImportSending", "Setup",
+                "Options", "TestSupport", "Threads", "TextIO", "ImportSending", "Setup",
             ]),
         tests("ImportTests", ["Import", "Intake", "Model", "TestSupport", "Tables"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "ShopSupport", "TestSupport"]),

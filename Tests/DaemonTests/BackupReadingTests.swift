@@ -11,6 +11,7 @@ import Settings
 import SnapshotStore
 import TestSupport
 import Testing
+import TextIO
 import Worker
 
 @testable import Commands
@@ -142,7 +143,7 @@ import Worker
 
     @Test(arguments: [("leaving", 3), ("relayed", 2), ("bob", 1), ("called", 1), ("nobody", 0)])
     func anErasureIsVerifiedInEverySection(id: String, copies: Int) throws {
-        var search = ErasureSearch(configuration, id: id)
+        var search = ErasureSearch(configuration, id: id, .terminal)
         search.searchBackups(in: folder.url.path)
         #expect(search.report.places.map(\.hits) == [copies] && search.report.isClean == (copies == 0))
         _ = try folder.write("RFMDBACK", to: "unfinished.tmp")

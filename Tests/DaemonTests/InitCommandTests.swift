@@ -97,7 +97,7 @@ import Worker
     @Test func aFileThatAppearsAfterTheCheckIsNotOverwritten() throws {
         let file = try NewConfigurationFile(folder.url("rfmd.yaml").path)
         let path = try folder.write("mine\n", to: "rfmd.yaml")
-        #expect(throws: TextFailure.self) { try file.write("new\n") }
+        #expect(throws: TextFailure.self) { try file.write("new\n", .terminal) }
         #expect(try String(contentsOfFile: path, encoding: .utf8) == "mine\n")
     }
 

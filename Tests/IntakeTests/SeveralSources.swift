@@ -6,6 +6,7 @@ import Model
 import Offline
 import Settings
 import TestSupport
+import TextIO
 import Worker
 
 @testable import Config
@@ -119,7 +120,7 @@ struct SeveralSources {
                 files[record.topic, default: ""] += "CreateTime:\((Self.start - 60 + index) * 1_000)\t\(record.json)\n"
             }
             let options = try files.map { "\($0.key)=\(try folder.write($0.value, to: $0.key))" }
-            let plan = try ReplayPlan(configuration, command: "replay", config: nil, paths: []) {
+            let plan = try ReplayPlan(configuration, .terminal, command: "replay", config: nil, paths: []) {
                 $0 == "input" ? options : []
             }
             let replayer = Replayer(configuration, plan)

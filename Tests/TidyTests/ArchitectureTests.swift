@@ -63,6 +63,15 @@ import Testing
         }
     }
 
+    /// An operation returns its messages, or passes them to the `Reporter` that the command supplies.
+    @Test func noOperationWritesToTheTerminal() throws {
+        let printing = /\Wprint(?:Out|Error|\()|\WProgressLine\(|\.(?:standard|error)\(\)|\.terminal\W|STD(?:OUT|ERR)_/
+        for path in try Repository.files("Sources/Operations", suffixes: [".swift"]) {
+            let found = try Repository.text(path).matches(of: printing).map { String($0.output) }
+            #expect(found.isEmpty, "\(path) must leave printing to the command")
+        }
+    }
+
     /// Each target compiles in one process, so the largest ones decide how long a build takes.
     @Test func noTargetIsTooLarge() throws {
         for target in libraries.keys {

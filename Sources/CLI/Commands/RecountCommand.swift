@@ -2,6 +2,7 @@
 import Config
 import Options
 import Repairs
+import TextIO
 
 enum RecountCommand {
     static func run(_ invocation: Invocation) throws {
@@ -17,7 +18,7 @@ enum RecountCommand {
         choices.undoneMerges = invocation.all("undo-merge")
         let configuration = try invocation.configuration()
         let recount = Recount(
-            configuration, choices, spell: { invocation.suggestedCommand($0, operands: $1) },
+            configuration, choices, .terminal, spell: { invocation.suggestedCommand($0, operands: $1) },
             confirm: invocation.agreesIfAsked)
         try recount.run()
         invocation.startStep(configuration.settings).show()

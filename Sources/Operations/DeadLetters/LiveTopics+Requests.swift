@@ -3,7 +3,6 @@ import Codec
 import Delivery
 import Model
 import Offline
-import TextIO
 import Worker
 
 extension LiveTopics {
@@ -16,7 +15,7 @@ extension LiveTopics {
     package func hasDeadLetter(_ reason: RejectionReason) throws(TextFailure) -> Bool {
         if counts[outputs.deadLetters] == nil { return false }
         do throws(TransportFailure) {
-            let queue = try DeadLetterQueue(brokers, outputs, topics: counts) { printError("\($0)\n") }
+            let queue = try DeadLetterQueue(brokers, outputs, topics: counts, onWait: reportWait)
             defer { queue.close() }
             var isFound = false
             try queue.forEachDeadLetter { (deadLetter) throws(TransportFailure) in

@@ -14,6 +14,7 @@ import Queries
 import SQLite
 import Settings
 import SnapshotStore
+import TextIO
 import Threads
 import Worker
 
@@ -21,6 +22,7 @@ package struct ErasureSearch {
     private typealias Place = ErasureReport.Place
 
     private let configuration: Configuration
+    private let reporter: Reporter
     private let outputs: OutputTopics
     private let matcher: IDMatcher
     /// Every topic that rfmd may have written, including those of features that have since been turned off.
@@ -30,7 +32,8 @@ package struct ErasureSearch {
     /// The wall-clock time in ms.
     package static var now: Int64 { TrustedClock.systemClocks().real }
 
-    package init(_ configuration: Configuration, id: String) {
+    package init(_ configuration: Configuration, id: String, _ reporter: Reporter) {
+        self.reporter = reporter
         (self.configuration, outputs) = (configuration, configuration.outputs)
         (matcher, report) = (IDMatcher(id), ErasureReport(id: id))
         let named = outputs.allOutputs(ladders: configuration.possibleLadders, using: .all, hasIntake: true)
@@ -194,7 +197,7 @@ package struct ErasureSearch {
 
     private mutating func searchTopics() {
         do throws(TextFailure) {
-            let topics = try LiveTopics(configuration, forIdentity: true)
+            let topics = try LiveTopics(configuration, reporter, forIdentity: true)
             defer { topics.close() }
             if let erasure = try topics.erased()[matcher.id] {
                 (report.erasedAt, report.returnedAt) = (erasure.erasedAt, erasure.returnedAt)

@@ -8,29 +8,32 @@ import Intake
 import Model
 import Offline
 import Tables
+import TextIO
 import Worker
 
 package struct EarlierOrderSearch {
     private let configuration: Configuration
+    private let reporter: Reporter
 
-    package static func lookup(_ configuration: Configuration) -> EarlierOrder.Lookup {
+    package static func lookup(_ configuration: Configuration, _ reporter: Reporter) -> EarlierOrder.Lookup {
         { (customers, orders) throws(Refusal) in
             do throws(TextFailure) {
-                return try EarlierOrderSearch(configuration: configuration).find(customers: customers, orders: orders)
+                return try EarlierOrderSearch(configuration: configuration, reporter: reporter).find(
+                    customers: customers, orders: orders)
             } catch { throw Refusal("the orders of earlier imports cannot be read: \(error.text)") }
         }
     }
 
     /// Returns true if the intake has yet to pass on an earlier import, so that a search would fail.
-    package static func needsDaemon(_ configuration: Configuration) -> Bool {
-        guard let live = try? LiveTopics(configuration) else { return false }
+    package static func needsDaemon(_ configuration: Configuration, _ reporter: Reporter) -> Bool {
+        guard let live = try? LiveTopics(configuration, reporter) else { return false }
         defer { live.close() }
         return (try? ShardCopies.lackEarlierImport(configuration, live)) == true
     }
 
     private func find(customers: Set<String>, orders: Set<String>) throws(TextFailure) -> [EarlierOrder] {
         if customers.isEmpty && orders.isEmpty { return [] }
-        let live = try LiveTopics(configuration)
+        let live = try LiveTopics(configuration, reporter)
         defer { live.close() }
         let (shards, stored) = (try ShardCopies(configuration, live), StoredIntake(live))
         try live.brokers.ask(stored.catchUp())

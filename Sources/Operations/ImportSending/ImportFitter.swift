@@ -29,13 +29,13 @@ package struct ImportFitter {
     /// activated the fit. `input` is the topic from which the daemon's workers will read the events. Status messages
     /// are passed to `report`.
     func activateFitIfMissing(
-        _ importer: Importer, input: String, startCommand: String, report: (String) -> Void
+        _ importer: Importer, input: String, options: SendingOptions, report: (String) -> Void
     ) throws(TextFailure) {
         guard configuration.rules.needsFit else { return report("The rules do not need a fit\n") }
         guard let topic = try VersionsTopic(configuration) else {
             throw TextFailure(
                 text:
-                    "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `\(startCommand)` first to create it"
+                    "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `\(options.startCommand)` first to create it"
             )
         }
         if let existing = try topic.read().fits.inForce(for: configuration.compiled) {
@@ -49,7 +49,7 @@ package struct ImportFitter {
             report("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer"))\n")
         }
         // Wait for an existing fit too, because an earlier run may have published it and then given up waiting.
-        try FitAdoption(configuration).wait()
+        try FitAdoption(configuration).wait(options.reporter)
     }
 
     private func fit(on importer: Importer, input: String) -> Fit {

@@ -57,7 +57,7 @@ package struct ImportSender {
                     "nothing was sent: no configured input accepts rfmd's native events. Add one: - { topic: shop.history }"
             )
         }
-        let live = try LiveTopics(configuration)
+        let live = try LiveTopics(configuration, options.reporter)
         var isPrepared = false
         defer { if !isPrepared { live.close() } }
         guard let partitions = live.counts[topic] else {
@@ -131,7 +131,7 @@ package struct ImportSender {
         if options.fitsFirst {
             try ImportFitter(configuration).activateFitIfMissing(
                 importer, input: hasIntake ? configuration.outputs.events : topic,
-                startCommand: options.startCommand, report: report)
+                options: options, report: report)
         }
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between

@@ -1,4 +1,5 @@
 // What the caller of an import chooses about its sending, and how it learns of the progress.
+import TextIO
 
 package struct SendingOptions {
     /// The input whose shop has exported the files, if the user has named it.
@@ -12,8 +13,9 @@ package struct SendingOptions {
     package var startCommand = "rfmd run"
     /// What a message appends to a command so that it finds this configuration. It is empty or begins with a space.
     package var configOption = ""
+    let reporter: Reporter
 
-    package init() {}
+    package init(_ reporter: Reporter) { self.reporter = reporter }
 }
 
 package struct ImportProgress {

@@ -52,7 +52,7 @@ struct ShardCopies {
             do throws(TransportFailure) {
                 // The shard may not have committed the end of an earlier import yet.
                 let end = try live.reader.range(of: partition).end
-                try live.reader.scan(partition, from: offset, end: end) { record in
+                try live.reader.scan(partition, from: offset, end: end, onWait: live.reportWait) { record in
                     copy.apply(record.value, key: record.key, live.reader.headers(of: record), at: record.timestamp)
                 }
             } catch { throw client.failure(error) }

@@ -21,12 +21,12 @@ package struct BackedUpShop {
     package let summary: String
 
     /// The rules are the backup's. The configuration only supplies the cockpit's settings.
-    package init(_ path: String, configPath: String?, needsHistory: Bool) throws {
+    package init(_ path: String, configPath: String?, needsHistory: Bool, _ reporter: Reporter) throws {
         let configuration = try configPath.map { try Configuration.load($0, usesTopics: false) }
         self.configuration = configuration
         var (history, marks, campaigns): (HistoryStore?, FollowUpStore?, CampaignRecorder?)
         var segments: SegmentStore?
-        let warn: @Sendable (String) -> Void = { printError("\(path): \($0)\n") }
+        let warn: @Sendable (String) -> Void = { reporter.notice("\(path): \($0)\n") }
         func open(_ name: String, _ file: String) throws(TextFailure) {
             do throws(DatabaseFailure) {
                 switch name {

@@ -14,8 +14,8 @@ import Threads
 import Worker
 
 package final class CustomerQueryRunner {
-    /// The cockpit client and the configuration, or nil when a state file is queried.
-    private let live: (client: CockpitClient, configuration: Configuration)?
+    /// What a query of the running shop needs, or nil when a state file is queried.
+    private let live: (client: CockpitClient, configuration: Configuration, reporter: Reporter)?
     private var local: (shards: FollowedShards, cockpit: Cockpit)?
     /// The time that the state file has reached, in ms, or nil when a daemon's state is queried.
     package private(set) var stateTime: Int64?
@@ -26,7 +26,9 @@ package final class CustomerQueryRunner {
     /// How long a problem may block loading before the query fails, in milliseconds.
     private static let blockedLimitMilliseconds: Int64 = 15_000
 
-    package init(_ configuration: Configuration) { live = (CockpitClient(configuration), configuration) }
+    package init(_ configuration: Configuration, _ reporter: Reporter) {
+        live = (CockpitClient(configuration), configuration, reporter)
+    }
 
     /// Queries the result of a replay, instead of a daemon.
     package init(_ shard: StaticShard) {
@@ -93,22 +95,22 @@ package final class CustomerQueryRunner {
 
     /// Warns if the results are stale, or if shards, orders or the model are missing. Without a warning, the results
     /// would look current and complete.
-    package func printWarnings() {
-        for caveat in caveats { printError(caveat + "\n") }
+    package func reportWarnings(to warn: (String) -> Void) {
+        for caveat in caveats { warn(caveat + "\n") }
         guard local != nil || live?.client.isReachable == true, let status = try? send(HTTPRequest("/v1/status")).text
         else { return }
-        Document.reading(Array(status.utf8), printWarnings(status:))
+        Document.reading(Array(status.utf8)) { reportWarnings(status: $0, to: warn) }
     }
 
-    private func printWarnings(status: Node) {
+    private func reportWarnings(status: Node, to warn: (String) -> Void) {
         let away = status.elements("shards").count { $0.string("state") == "away" }
         let unavailable = Caveats.sentence(unavailableShards: away)
-        if let unavailable, !caveats.contains(unavailable) { printError(unavailable + "\n") }
+        if let unavailable, !caveats.contains(unavailable) { warn(unavailable + "\n") }
         if status.member("orders_are_stale")?.asText == "true", let known = status.string("orders_known_until") {
-            printError("the results lack the orders after \(known), because no later file has been imported\n")
+            warn("the results lack the orders after \(known), because no later file has been imported\n")
         }
         guard let seconds = status.member("behind_seconds")?.measurement.map(Int64.init), seconds > 10 else { return }
-        printError(
+        warn(
             "results are as of \(CivilTime.text(TrustedClock.systemClocks().real - seconds * 1_000)): there has been no update from the daemon since then\n"
         )
     }
@@ -117,7 +119,7 @@ package final class CustomerQueryRunner {
         if let local { return local.cockpit }
         guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
-        printError(
+        live.reporter.notice(
             "\(live.client.unreachableReason): loading the state from the snapshots and the journal, which may take a while\n"
         )
         let shards = FollowedShards()
@@ -140,7 +142,7 @@ package final class CustomerQueryRunner {
             }
             if TrustedClock.monotonic() < nextProgressAt { continue }
             nextProgressAt = TrustedClock.monotonic() + CustomerQueryRunner.progressIntervalMilliseconds
-            printError("\(shards.progressLine)\n")
+            live.reporter.notice("\(shards.progressLine)\n")
         }
         return cockpit
     }

@@ -30,9 +30,9 @@ package struct FitAdoption {
     }
 
     /// Returns once the fit has been adopted, and throws on timeout. Call it after the fit has been published.
-    package func wait() throws(TextFailure) {
+    package func wait(_ reporter: Reporter) throws(TextFailure) {
         let isAdopted: Bool
-        do throws(TransportFailure) { isAdopted = try poll() } catch {
+        do throws(TransportFailure) { isAdopted = try poll(reporter) } catch {
             throw TextFailure(
                 text:
                     "nothing was sent: cannot check that the fit is in force: \(client.failure(error).text)"
@@ -46,11 +46,11 @@ package struct FitAdoption {
         )
     }
 
-    private func poll() throws(TransportFailure) -> Bool {
+    private func poll(_ reporter: Reporter) throws(TransportFailure) -> Bool {
         let reader = try client.reader()
         defer { reader.close() }
         let start = TrustedClock.monotonic()
-        var hasPrintedNotice = false
+        var hasReportedWait = false
         while true {
             let waited = TrustedClock.monotonic() - start
             let isLate = waited > FitAdoption.timeoutMilliseconds
@@ -62,9 +62,9 @@ package struct FitAdoption {
                 guard case .retriable = error, !isLate else { throw error }
             }
             if isLate { return false }
-            if waited > FitAdoption.noticeMilliseconds && !hasPrintedNotice {
-                printError("Waiting for the running rfmd to apply the fit\n")
-                hasPrintedNotice = true
+            if waited > FitAdoption.noticeMilliseconds && !hasReportedWait {
+                reporter.notice("Waiting for the running rfmd to apply the fit\n")
+                hasReportedWait = true
             }
             usleep(500_000)
         }

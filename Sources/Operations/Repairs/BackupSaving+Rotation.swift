@@ -10,7 +10,7 @@ import Worker
 extension BackupSaving {
     /// Returns the backup and why old ones could not be deleted, or nil if there is no folder. `load` reads the whole
     /// configuration, which may fail for a secret that `settings` does not need.
-    package static func saveAndRotate(
+    package func saveAndRotate(
         _ settings: Settings, isScheduled: Bool, load: () throws -> Configuration, warn: (String) -> Void
     ) throws -> (saved: Saved, problems: [String])? {
         let (folder, now) = (BackupFolder(settings), TrustedClock().now())

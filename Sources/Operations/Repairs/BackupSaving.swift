@@ -16,14 +16,18 @@ import Threads
 import Topics
 import Worker
 
-package enum BackupSaving {
+package struct BackupSaving {
     package typealias Saved = (path: String, manifest: BackupManifest)
 
     /// A lenient backup has found nothing to save.
     struct NoState: Error, CustomStringConvertible { let description: String }
 
+    private let reporter: Reporter
+
+    package init(_ reporter: Reporter) { self.reporter = reporter }
+
     /// Writes a backup to a file or a stream. With `snapshots`, it reads only that folder, and no topic.
-    package static func save(_ configuration: Configuration, to file: String, fromSnapshotsIn snapshots: String?) throws
+    package func save(_ configuration: Configuration, to file: String, fromSnapshotsIn snapshots: String?) throws
         -> Saved
     {
         let saved = try replace(file) { path in
@@ -39,7 +43,7 @@ package enum BackupSaving {
     }
 
     /// Writes to a file of the operator's choice. An incomplete backup does not replace an earlier one, but stays beside it.
-    private static func replace(_ path: String, write: (String) throws -> BackupManifest) throws -> Saved {
+    private func replace(_ path: String, write: (String) throws -> BackupManifest) throws -> Saved {
         var status = stat()
         guard !StreamFile.isStream(path), stat(path, &status) == 0, status.st_size > 0 else {
             return (path, try write(path))
@@ -56,7 +60,7 @@ package enum BackupSaving {
     }
 
     /// Writes a backup into `backup.folder`. With `isLenient`, it saves what is left of a damaged state.
-    package static func save(_ configuration: Configuration, isLenient: Bool) throws -> Saved {
+    package func save(_ configuration: Configuration, isLenient: Bool) throws -> Saved {
         let (folder, now) = (BackupFolder(configuration.settings), TrustedClock().now())
         let (partial, complete) = (try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now))
         let manifest = try write(partial, configuration, isLenient: isLenient)
@@ -67,7 +71,7 @@ package enum BackupSaving {
     }
 
     /// With `isLenient`, the snapshots alone are saved if Kafka has too little left to load any shard.
-    static func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
+    func write(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
         do { return try writeFromKafka(path, configuration, isLenient: isLenient) } catch let error as NoState {
             guard let found = SnapshotFolders(configuration.settings).current else { throw error }
             do { return try write(path, configuration, from: found) } catch let cause {
@@ -76,26 +80,26 @@ package enum BackupSaving {
         }
     }
 
-    private static func write(_ path: String, _ configuration: Configuration, from found: SnapshotFolders.Found) throws
+    private func write(_ path: String, _ configuration: Configuration, from found: SnapshotFolders.Found) throws
         -> BackupManifest
     {
         let folders = SnapshotFolders(configuration.settings)
         let composed = try folders.compose(configuration, base: nil, with: found)
-        for problem in composed.problems { printError("rfmd: passing over a snapshot: \(problem)\n") }
+        for problem in composed.problems { reporter.notice("rfmd: passing over a snapshot: \(problem)\n") }
         return try composed.write(toFile: path) { writer in
             writer.manifest.omissions += try ServiceFile.backUp(configuration.settings, to: writer)
         }
     }
 
     /// Whether the daemon has left snapshots, but Kafka has no journal.
-    package static func hasLostJournal(_ configuration: Configuration) throws -> Bool {
+    package func hasLostJournal(_ configuration: Configuration) throws -> Bool {
         guard SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true else { return false }
         let client = configuration.brokers(instance: "backup")
         return try !client.ask(client.hasJournal(configuration.outputs))
     }
 
-    private static func salvage(to path: String, _ configuration: Configuration) throws -> BackupManifest {
-        printError("rfmd backup: the journal is empty, missing or may not be read, so the snapshots are saved\n")
+    private func salvage(to path: String, _ configuration: Configuration) throws -> BackupManifest {
+        reporter.notice("rfmd backup: the journal is empty, missing or may not be read, so the snapshots are saved\n")
         guard StreamFile.isStream(path) else { return try write(path, configuration, isLenient: true) }
         // The first attempt may fail halfway, and what has gone into a pipe cannot be taken back.
         return try withExtendedLifetime(ScratchFolder()) { scratch in
@@ -107,8 +111,7 @@ package enum BackupSaving {
         }
     }
 
-    static func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest
-    {
+    func writeFromKafka(_ path: String, _ configuration: Configuration, isLenient: Bool) throws -> BackupManifest {
         let client = configuration.brokers(instance: "backup")
         // Try again if the daemon deletes records before they are copied. A pipe allows only one attempt.
         var attempts = StreamFile.isStream(path) ? 1 : 5
@@ -141,7 +144,7 @@ package enum BackupSaving {
         }
     }
 
-    private static func cut(
+    private func cut(
         _ configuration: Configuration, _ client: any Brokers, to writer: BackupWriter, isLenient: Bool
     ) throws(TransportFailure) {
         let (topics, snapshots, admin) = (configuration.outputs, configuration.settings.snapshots, try client.admin())
@@ -165,11 +168,11 @@ package enum BackupSaving {
                 "there is no state to save: '\(topics.journal)' or '\(topics.versions)' does not exist, or may not be read"
             )
         }
-        let (reader, clock, line) = (try client.reader(), TrustedClock(), ProgressLine())
-        defer { line.end() }
+        let (reader, clock, line) = (try client.reader(), TrustedClock(), reporter.makeProgressLine())
+        defer { line?.end() }
         let shards = CommittedShards(topics, client, reader, storage) {
-            line.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
+            line?.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
         }
-        try BackupCut(options, reader, clock, writer) { line.show("reading \($0)") }.run(shards)
+        try BackupCut(options, reader, clock, writer) { line?.show("reading \($0)") }.run(shards)
     }
 }

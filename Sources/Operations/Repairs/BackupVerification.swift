@@ -1,4 +1,4 @@
-// `rfmd backup --verify` reads a whole backup and prints what it holds. It needs no configuration and no broker.
+// `rfmd backup --verify` reads a whole backup and reports what it holds. It needs no configuration and no broker.
 import Backup
 import Folders
 import Model
@@ -6,10 +6,10 @@ import TextIO
 import Worker
 
 package enum BackupVerification {
-    package static func run(_ path: String) throws(TextFailure) {
+    package static func run(_ path: String, _ reporter: Reporter) throws(TextFailure) {
         let backup = try BackupReader(path: path).verify()
-        printOut(summary(backup))
-        if backup.omissions.isEmpty { return printOut("The backup is intact.\n") }
+        reporter.result(summary(backup))
+        if backup.omissions.isEmpty { return reporter.result("The backup is intact.\n") }
         // A nightly script may keep only the exit code and standard error.
         let missing = backup.omissions.map { "  \(printable($0))\n" }.joined()
         throw TextFailure(

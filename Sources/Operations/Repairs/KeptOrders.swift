@@ -77,7 +77,7 @@ final class KeptOrders {
                     + "If customer ids were mapped wrongly, recount without --keep-orders and import again. Otherwise add --accept-loss"
             )
         }
-        printOut("kept: \(count.counted("order")) that the inputs no longer hold\n")
+        live.reporter.result("kept: \(count.counted("order")) that the inputs no longer hold\n")
     }
 
     /// Finds the orders that the inputs still hold, which the recount does not keep. Returns the sales as the inputs
@@ -95,7 +95,7 @@ final class KeptOrders {
                     event, of: self.aliases.survivor(of: Array(event.customer)), isReread: isReread && !isErased)
             })
         let inputs = configuration.inputTopics
-        let plan = try ReplayPlan(configuration, command: "recount", config: nil, paths: []) {
+        let plan = try ReplayPlan(configuration, live.reporter, command: "recount", config: nil, paths: []) {
             $0 == "topic" ? inputs : []
         }
         let replayer = Replayer(configuration, plan)

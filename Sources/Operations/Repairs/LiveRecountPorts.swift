@@ -22,7 +22,7 @@ struct LiveRecountPorts: RecountPorts {
 
     func deleteConsumerGroups() throws {
         try deletion.deleteConsumerGroups()
-        printOut("deleted: the record of how far '\(deletion.client.group)' has read its inputs\n")
+        deletion.reporter.result("deleted: the record of how far '\(deletion.client.group)' has read its inputs\n")
     }
 
     func noteBeginning(hasRestore: Bool) throws {
@@ -38,9 +38,9 @@ struct LiveRecountPorts: RecountPorts {
         if !losses.aliases.isEmpty || configuration.mayKeepContacts {
             try versions?.prepareRecount(configuration, aliases: losses.aliases)
         }
-        printOut(losses.commands(spell))
+        deletion.reporter.result(losses.commands(spell))
         if losses.keptMerges.isEmpty { return }
-        try losses.requestMergesAgain(deletion.client, in: configuration.outputs.requests)
+        try losses.requestMergesAgain(deletion.client, in: configuration.outputs.requests, deletion.reporter)
     }
 
     func deleteTopics(_ names: [String]) throws { try deletion.deleteTopics(names) }

@@ -36,7 +36,7 @@ extension LiveRestorePorts {
 
     private func forEachCurrentDeadLetter(_ body: (StoredDeadLetter, _ origin: String) throws -> Void) throws {
         let queue = try DeadLetterQueue(deletion.client, configuration.outputs, topics: topics()) {
-            printError("\($0)\n")
+            self.deletion.reporter.notice("\($0)\n")
         }
         defer { queue.close() }
         try queue.forEachDeadLetter { letter throws(TransportFailure) in

@@ -27,9 +27,9 @@ package final class LiveRestorePorts: RestoreCluster, RestorePorts {
     package var folder: String { configuration.settings.snapshots.folder.value }
     private var keptPath: String { deletion.keptPath(of: "restore") }
 
-    package init(_ configuration: Configuration) throws(TransportFailure) {
+    package init(_ configuration: Configuration, _ reporter: Reporter) throws(TransportFailure) {
         let client = configuration.brokers(instance: "restore")
-        deletion = StateDeletion(configuration: configuration, client: client)
+        deletion = StateDeletion(configuration: configuration, client: client, reporter: reporter)
         admin = try client.admin()
         id = try admin.clusterID()
         partitionReader = try client.reader(nil, endsAtLastStableOffset: true)

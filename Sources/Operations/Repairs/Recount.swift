@@ -33,6 +33,7 @@ package struct Recount {
 
     private let configuration: Configuration
     private let choices: Choices
+    private let reporter: Reporter
     private let spell: CommandSpelling
     /// Asks the operator a question, and returns false if the recount must not go on.
     private let confirm: (String) -> Bool
@@ -41,14 +42,17 @@ package struct Recount {
     private var mayHavePlaybooks: Bool {
         !configuration.version.playbooks.isEmpty || configuration.settings.cockpit.allowsEditing
     }
-    private var deletion: StateDeletion { StateDeletion(configuration: configuration, client: client) }
+    private var deletion: StateDeletion {
+        StateDeletion(configuration: configuration, client: client, reporter: reporter)
+    }
 
     package init(
-        _ configuration: Configuration, _ choices: Choices, spell: @escaping CommandSpelling,
+        _ configuration: Configuration, _ choices: Choices, _ reporter: Reporter, spell: @escaping CommandSpelling,
         confirm: @escaping (String) -> Bool
     ) {
         self.configuration = configuration
         self.choices = choices
+        self.reporter = reporter
         self.spell = spell
         self.confirm = confirm
         client = configuration.brokers(instance: "recount")
@@ -68,8 +72,8 @@ package struct Recount {
                     "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
         }
-        let inputs = try RecountInputs(configuration)
-        let losses = try RecountLosses(configuration, inputs, choices)
+        let inputs = try RecountInputs(configuration, reporter)
+        let losses = try RecountLosses(configuration, inputs, choices, reporter)
         try losses.check(acceptsLoss: choices.acceptsLoss)
         let versions = try VersionsTopic(configuration)
         let isRestoring = try versions?.read().isRestoring == true
@@ -77,7 +81,7 @@ package struct Recount {
         // An interrupted run has passed these checks, and has since deleted some of what they look at.
         let hasBegun = hasKeptFile || access(scratchMarkPath(inputs), F_OK) == 0
         if !hasBegun && inputs.hasState { try losses.checkUndoing(choices.undoneMerges) }
-        try inputs.check(acceptsLoss: choices.acceptsLoss || hasBegun, keepsOrders: choices.keepsOrders)
+        try inputs.check(acceptsLoss: choices.acceptsLoss || hasBegun, keepsOrders: choices.keepsOrders, reporter)
         let isResumed = hasKeptFile && !choices.isFromScratch
         try client.ask(deletion.awaitEmptyGroup())
         if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
@@ -96,7 +100,7 @@ package struct Recount {
             spell: spell)
         // Nothing has changed so far.
         try steps.run(ports, restore: restore)
-        printOutlook(correctsSubscribers: restore != nil)
+        reportOutlook(correctsSubscribers: restore != nil)
     }
 
     /// The history of a shop on the embedded log usually comes from an import, which no input holds. Scripts for Kafka
@@ -114,7 +118,7 @@ package struct Recount {
         guard configuration.settings.contact.waitsForOrders != nil, mayHavePlaybooks,
             try IntakeTopic(name: outputs.intake, client: client).sourceWatch(configuration).areActionsHeld
         else { return }
-        printError(
+        reporter.notice(
             "warning: actions are waiting for missing orders, and a recount drops them, so those customers get no win-back. "
                 + "To keep them, first start rfmd, do what 'rfmd status' says, and recount once they have gone out.\n")
     }
@@ -127,21 +131,21 @@ package struct Recount {
         if !confirm("\(owner)\nDelete its state, and recount?") { throw TextFailure(text: "nothing was changed") }
     }
 
-    private func printOutlook(correctsSubscribers: Bool) {
-        printOut(
+    private func reportOutlook(correctsSubscribers: Bool) {
+        reporter.result(
             "On its next start, rfmd rebuilds the state from the inputs without emitting events for past records.\n")
-        printOut(
+        reporter.result(
             correctsSubscribers
                 ? "It then emits one event for each rung, warning, tag or pending downgrade that differs from the last one published.\n"
                 : "Your other systems get no corrections, and grace periods are computed anew: load all customers again (rfmd deliver sync).\n"
         )
         if mayHavePlaybooks {
-            printOut(
+            reporter.result(
                 "Playbooks lose their waits\(correctsSubscribers ? "" : " and open actions"). Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
             )
         }
         if !configuration.sources.isEmpty && !choices.keepsOrders {
-            printOut(
+            reporter.result(
                 "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
             )
         }
@@ -174,7 +178,8 @@ package struct Recount {
     /// nothing.
     private func saveAndPlan(_ inputs: RecountInputs, hasBegun: Bool) throws -> (() throws -> Void)? {
         for withOrders in [false, true] { unlink(keptPath(withOrders: withOrders)) }
-        let saving = RecountSaving(configuration: configuration, inputs: inputs, acceptsLoss: choices.acceptsLoss)
+        let saving = RecountSaving(
+            configuration: configuration, inputs: inputs, acceptsLoss: choices.acceptsLoss, reporter: reporter)
         let saved = try saving.backUp(mayFail: choices.acceptsLoss || hasBegun)
         if choices.isFromScratch { return nil }
         var isDamaged = false
@@ -200,14 +205,14 @@ package struct Recount {
 
     /// Checks that the reduced backup can be restored, and returns the step that does it.
     private func planRestore() throws -> () throws -> Void {
-        let ports = try LiveRestorePorts(configuration)
+        let ports = try LiveRestorePorts(configuration, reporter)
         var options = ports.options
         options.isRecount = true
         let plan = { try Restore(options, $0 as LiveRestorePorts, open: { try BackupReader(path: keptPath) }) }
         try ports.checkTopics(plan(ports).plan)
         return {
             // These clients have never seen the deleted topics.
-            let ports = try LiveRestorePorts(configuration)
+            let ports = try LiveRestorePorts(configuration, reporter)
             try ports.run(plan(ports))
         }
     }

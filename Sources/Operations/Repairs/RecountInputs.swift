@@ -32,8 +32,8 @@ struct RecountInputs {
     /// The next offset in each partition of a topic, and a time in ms by which the records before it had been read.
     private typealias Progress = (offsets: [Int64], time: Int64)
 
-    init(_ configuration: Configuration) throws(TextFailure) {
-        let live = try LiveTopics(configuration)
+    init(_ configuration: Configuration, _ reporter: Reporter) throws(TextFailure) {
+        let live = try LiveTopics(configuration, reporter)
         defer { live.close() }
         let found = SnapshotFolders(configuration.settings).current
         snapshotTime = found?.newest.time
@@ -114,8 +114,8 @@ struct RecountInputs {
         return read.filter { !own.contains($0.key) && $0.value.offsets.contains { $0 > 0 } }
     }
 
-    /// Prints what each input holds. Throws if records are gone, unless the operator accepts that.
-    func check(acceptsLoss: Bool, keepsOrders: Bool) throws(TextFailure) {
+    /// Reports what each input holds. Throws if records are gone, unless the operator accepts that.
+    func check(acceptsLoss: Bool, keepsOrders: Bool, _ reporter: Reporter) throws(TextFailure) {
         if !acceptsLoss && !replaced.isEmpty {
             throw TextFailure(
                 text: "\(replaced.joined(separator: "; ")). A recount would lose customers: "
@@ -127,6 +127,6 @@ struct RecountInputs {
                     "\(truncated.joined(separator: "; ")): the customer state from the deleted records would be lost. "
                     + "Use --accept-loss to continue anyway, or --keep-orders to keep their orders")
         }
-        for line in intact + truncated + replaced { printOut("\(line)\n") }
+        for line in intact + truncated + replaced { reporter.result("\(line)\n") }
     }
 }

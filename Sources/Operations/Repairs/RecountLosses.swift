@@ -36,10 +36,12 @@ struct RecountLosses {
     private(set) var ownsTopics: Bool
     private(set) var aliases: [AliasTable.Alias] = []
 
-    init(_ configuration: Configuration, _ inputs: RecountInputs, _ choices: Recount.Choices) throws(TextFailure) {
+    init(_ configuration: Configuration, _ inputs: RecountInputs, _ choices: Recount.Choices, _ reporter: Reporter)
+        throws(TextFailure)
+    {
         ownsTopics = configuration.identity != nil || configuration.erasure != nil
         if configuration.sources.isEmpty { return }
-        let topics = try LiveTopics(configuration, forIdentity: true)
+        let topics = try LiveTopics(configuration, reporter, forIdentity: true)
         defer { topics.close() }
         if topics.counts[topics.outputs.requests] == nil && !ownsTopics { return }
         aliases = try topics.aliasList()
@@ -127,7 +129,7 @@ struct RecountLosses {
     }
 
     /// Requests the merges again, and then deletes the earlier requests, so that a kill loses none.
-    func requestMergesAgain(_ client: any Brokers, in topic: String) throws(TransportFailure) {
+    func requestMergesAgain(_ client: any Brokers, in topic: String, _ reporter: Reporter) throws(TransportFailure) {
         let partition = TopicPartition(topic: topic, partition: 0)
         let end = try client.reader().range(of: partition).end
         let requests = keptMerges.map { merge in
@@ -136,8 +138,8 @@ struct RecountLosses {
         }
         try client.write(requests, to: topic, headers: [RecordHeader("rfm-backfill", "true")])
         try client.admin().deleteRecords(before: [(partition, end)])
-        printOut("kept: \(keptMerges.count.counted("merge"))\n")
-        for merge in keptMerges { printOut("  \(merge.id.quotedJSON) into \(merge.into.quotedJSON)\n") }
+        reporter.result("kept: \(keptMerges.count.counted("merge"))\n")
+        for merge in keptMerges { reporter.result("  \(merge.id.quotedJSON) into \(merge.into.quotedJSON)\n") }
     }
 
     /// Says what is not kept, with the commands that bring it back.

@@ -19,6 +19,7 @@ struct RecountSaving {
     let configuration: Configuration
     let inputs: RecountInputs
     let acceptsLoss: Bool
+    let reporter: Reporter
 
     /// Writes a backup into `backup.folder`, if that is set. Throws if it lacks any state, unless `mayFail`.
     func backUp(mayFail: Bool) throws(TextFailure) -> Saved? {
@@ -31,7 +32,7 @@ struct RecountSaving {
         }
         let restore = "Run 'rfmd restore' first"
         let saved: Saved
-        do { saved = try BackupSaving.save(configuration, isLenient: true) } catch {
+        do { saved = try BackupSaving(reporter).save(configuration, isLenient: true) } catch {
             let (isUnreadable, reason) = (error is BackupSaving.NoState, failureText(error))
             guard mayFail || isUnreadable && !inputs.hasState else {
                 throw refusal("the state cannot be saved: \(reason)", isUnreadable ? restore : "Fix that")
@@ -39,7 +40,7 @@ struct RecountSaving {
             warn("nothing is saved first: \(reason)")
             return nil
         }
-        printOut("saved: \(saved.path)\n")
+        reporter.result("saved: \(saved.path)\n")
         let missing = saved.manifest.stateOmissions
         guard mayFail || missing.isEmpty else {
             throw refusal("the backup is incomplete: \(missing.joined(separator: "; "))", restore)
@@ -56,14 +57,15 @@ struct RecountSaving {
         defer { withExtendedLifetime(scratch) {} }
         let source: Saved
         do {
-            source = try saved ?? (scratch.path, BackupSaving.write(scratch.path, configuration, isLenient: true))
+            source =
+                try saved ?? (scratch.path, BackupSaving(reporter).write(scratch.path, configuration, isLenient: true))
         } catch {
             guard !keepsOrders, error is BackupSaving.NoState || acceptsLoss else { throw error }
             if inputs.hasState { warn("the state cannot be read: \(failureText(error))") }
             return nil
         }
-        let (edited, ports) = (try configuration.withEdits(), try LiveRestorePorts(configuration))
-        let live = try LiveTopics(configuration)
+        let (edited, ports) = (try configuration.withEdits(), try LiveRestorePorts(configuration, reporter))
+        let live = try LiveTopics(configuration, reporter)
         defer { live.close() }
         let fit = try VersionsTopic(edited)?.read().fits.inForce(for: edited.compiled)?.fit
         let erased = try live.erased()
@@ -87,5 +89,5 @@ struct RecountSaving {
         return source.manifest
     }
 
-    func warn(_ text: String) { printError("rfmd recount: warning: \(text)\n") }
+    func warn(_ text: String) { reporter.notice("rfmd recount: warning: \(text)\n") }
 }

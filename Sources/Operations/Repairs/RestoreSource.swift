@@ -26,6 +26,7 @@ package final class RestoreSource {
 
     private let configuration: Configuration
     private let options: RestoreOptions
+    private let saving: BackupSaving
     private let choice: Snapshots
     private let folders: SnapshotFolders
     private let scratch: ScratchFolder
@@ -38,9 +39,12 @@ package final class RestoreSource {
     /// A backup of what Kafka still had when a restore without any backup began.
     private static let remains = "remains\(BackupFormat.suffix)"
 
-    package init(_ configuration: Configuration, _ options: RestoreOptions, snapshots: Snapshots = .newest) throws {
+    package init(
+        _ configuration: Configuration, _ reporter: Reporter, _ options: RestoreOptions, snapshots: Snapshots = .newest
+    ) throws {
         (self.configuration, self.options, choice) = (configuration, options, snapshots)
         folders = SnapshotFolders(configuration.settings)
+        saving = BackupSaving(reporter)
         scratch = try ScratchFolder()
     }
 
@@ -144,7 +148,7 @@ package final class RestoreSource {
         }
         guard found.folders.contains(folders.path) else { return nil }
         let path = "\(scratch.path)/\(Self.remains)"
-        do { _ = try BackupSaving.writeFromKafka(path, configuration, isLenient: true) } catch is BackupSaving.NoState {
+        do { _ = try saving.writeFromKafka(path, configuration, isLenient: true) } catch is BackupSaving.NoState {
             return nil
         }
         return try BackupReader.opener(path)

@@ -14,6 +14,7 @@ import Worker
 package struct StateDeletion {
     let configuration: Configuration
     package let client: any Brokers
+    let reporter: Reporter
 
     /// Fails while a daemon runs, because a group that has members cannot be deleted.
     func deleteConsumerGroups() throws(TransportFailure) {
@@ -40,7 +41,7 @@ package struct StateDeletion {
                     )
                 }
                 if !hasReportedWait {
-                    printError(
+                    reporter.notice(
                         "waiting for the members to leave the consumer group: all rfmd instances must be stopped\n")
                 }
                 hasReportedWait = true
@@ -62,7 +63,7 @@ package struct StateDeletion {
             }
             usleep(200_000)
         }
-        if !topics.isEmpty { printOut("deleted: the former state (\(topics.joined(separator: ", ")))\n") }
+        if !topics.isEmpty { reporter.result("deleted: the former state (\(topics.joined(separator: ", ")))\n") }
     }
 
     /// Marks as superseded the dead letters whose records the daemon will read again. It reads from `offsets`, and
@@ -70,7 +71,8 @@ package struct StateDeletion {
     package func supersedeDeadLetters(from offsets: [TopicPartition: Int64] = [:]) throws(TransportFailure) {
         do { try write(RecountMarker(firstOffsets: offsets, isRestore: !offsets.isEmpty)) } catch {
             guard case .denied(let text) = error else { throw error }
-            printError("rfmd: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
+            reporter.notice(
+                "rfmd: cannot mark the existing dead letters as superseded, so do not replay them: \(text)\n")
         }
     }
 
@@ -94,7 +96,7 @@ package struct StateDeletion {
         if case .refused = try producer.commit(records: used.map { ($0, CopiedRecord(headers: marker.headers)) }) {
             throw .fatal("'\(outputs.deadLetters)' rejected the recount marker: raise its max.message.bytes")
         }
-        printOut("superseded: the dead letters whose records will be read again\n")
+        reporter.result("superseded: the dead letters whose records will be read again\n")
     }
 
     /// The file from which an interrupted command resumes.
@@ -119,7 +121,7 @@ package struct StateDeletion {
         let (description, folder) = (folders.describeCurrent(now: TrustedClock().now()), folders.nextFolder)
         try folders.setAside()
         unlink(configuration.portraitNamesPath)
-        if let description { printOut("set aside: \(description). \(StateDeletion.use(of: folder))\n") }
+        if let description { reporter.result("set aside: \(description). \(StateDeletion.use(of: folder))\n") }
     }
 
     static func use(of folder: String) -> String {

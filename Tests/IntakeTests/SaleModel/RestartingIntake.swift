@@ -9,6 +9,7 @@ import LocalLog
 import Model
 import Offline
 import TestSupport
+import TextIO
 import Threads
 
 @testable import Config
@@ -138,7 +139,7 @@ final class RestartingIntake {
         (environment.identity, environment.schema) = (configuration.identity, configuration.version.schema)
         let importer = try Importer(files.map { try DiskFile($0) }, choices, environment)
         if importer.isEmpty { return }
-        let sender = ImportSender(configuration, SendingOptions())
+        let sender = ImportSender(configuration, SendingOptions(.terminal))
         let destination = try sender.prepare(importer) { _ in }
         _ = try sender.send(importer, to: destination) { _ in }
         destination.live.close()

@@ -71,7 +71,7 @@ enum AddCommand {
     /// Prints the advice, each with the command that follows it if it has a setting.
     private static func printAdvice(_ configuration: Configuration, _ invocation: Invocation) {
         for advice in configuration.advice {
-            configuration.printAdvice([advice])
+            printError(configuration.text(of: [advice]))
             if advice.settings.isEmpty { continue }
             let sets = advice.settings.flatMap {
                 ["--set", "\(advice.input == nil ? "top." : "")\($0.key)=\($0.value)"]

@@ -80,7 +80,7 @@ struct BacktestCommand {
 
     private func runOnState() throws -> [UInt8] {
         let (runner, configuration) = try invocation.stateRunner()
-        defer { runner.printWarnings() }
+        defer { runner.reportWarnings(to: printError) }
         var parameters = ["as": isJSON ? "json" : "text"]
         parameters["cut"] = cutoffDay.map(CivilTime.text(day:))
         parameters["horizon"] = (horizonDays ?? configuration?.fitHorizon).map { "\($0)d" }

@@ -16,7 +16,7 @@ enum BackupCommand {
         if snapshots != nil && file == nil { throw invocation.usageError("--snapshots needs the FILE to write") }
         if invocation.flags.contains("verify") {
             guard let file else { throw invocation.usageError("--verify needs the FILE to read") }
-            return try BackupVerification.run(file)
+            return try BackupVerification.run(file, .terminal)
         }
         if isScheduled && invocation.lacksConfiguration { return }
         let saved: BackupSaving.Saved
@@ -27,11 +27,11 @@ enum BackupCommand {
                 throw invocation.usageError("standard output is a terminal: redirect it, or name a file")
             }
             configuration = try invocation.configuration(usesTopics: snapshots == nil)
-            saved = try BackupSaving.save(configuration, to: file, fromSnapshotsIn: snapshots)
+            saved = try BackupSaving(.terminal).save(configuration, to: file, fromSnapshotsIn: snapshots)
         } else {
             try invocation.requireConfigurationFile()
             configuration = try Configuration.load(invocation.configPath, usesTopics: false)
-            let result = try BackupSaving.saveAndRotate(
+            let result = try BackupSaving(.terminal).saveAndRotate(
                 configuration.settings, isScheduled: isScheduled, load: { try invocation.configuration() },
                 warn: { printError("rfmd backup: \($0)\n") })
             guard let result else {

@@ -23,7 +23,7 @@ enum RestoreCommand {
             throw invocation.usageError("--from must be earliest, latest, or a time such as 2026-03-01T08:00:00Z")
         }
         func connect(_ configuration: Configuration) throws -> LiveRestorePorts {
-            try configuration.brokers(instance: "restore").ask(LiveRestorePorts(configuration))
+            try configuration.brokers(instance: "restore").ask(LiveRestorePorts(configuration, .terminal))
         }
         let snapshots = try RestoreSource.Snapshots(invocation)
         let configuration = try invocation.configuration()
@@ -38,7 +38,7 @@ enum RestoreCommand {
         ports.createsInputs = options.movesInputs
         options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
-        let source = try RestoreSource(configuration, options, snapshots: snapshots)
+        let source = try RestoreSource(configuration, .terminal, options, snapshots: snapshots)
         var files = try ServiceFileRestore(configuration, cluster: ports.id)
         let restore = try adding("Nothing was changed.") {
             let restore = try source.restore(file) { open in
@@ -160,8 +160,8 @@ extension RestoreSource.Snapshots {
 extension RestoreCommand {
     /// Plans `rfmd restore` without a file, and changes nothing. Returns nil if there is nothing to restore.
     static func rehearse(_ configuration: Configuration) throws -> RestorePlan? {
-        let ports = try LiveRestorePorts(configuration)
-        let source = try RestoreSource(configuration, ports.options)
+        let ports = try LiveRestorePorts(configuration, .terminal)
+        let source = try RestoreSource(configuration, .terminal, ports.options)
         return try source.restore(nil) { try Restore(ports.options, ports, open: $0) }?.plan
     }
 }

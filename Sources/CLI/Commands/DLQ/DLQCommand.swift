@@ -128,7 +128,7 @@ struct DLQCommand {
 
     private func erasedDeadLetters() throws(TextFailure) -> ErasedDeadLetters {
         if configuration.erasure == nil { return ErasedDeadLetters(ErasedList(), configuration.outputs) }
-        let topics = try LiveTopics(configuration, forIdentity: true)
+        let topics = try LiveTopics(configuration, .terminal, forIdentity: true)
         defer { topics.close() }
         return ErasedDeadLetters(try topics.erased(), configuration.outputs, sources: configuration.sources)
     }

@@ -23,7 +23,7 @@ extension DeliverCommand {
         if kind.isChat {
             throw invocation.usageError("\(name) is a chat, which keeps no profiles and cannot be synced")
         }
-        let runner = CustomerQueryRunner(try .forQueries(invocation.configPath))
+        let runner = CustomerQueryRunner(try .forQueries(invocation.configPath), .terminal)
         let followed = topics.events + (kind.isMarketing ? topics.ladders : [])
         let queue = try QueueFolder(configuration).queue(name)
         let count = try queue.withReadingPaused { () throws(TextFailure) in
@@ -35,7 +35,7 @@ extension DeliverCommand {
             let request = HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1", "as": "text"])
             return try sync.add(try runner.download(request), to: queue)
         }
-        runner.printWarnings()
+        runner.reportWarnings(to: printError)
         printOut("Queued \(count.queued.counted("profile")) for \(name).\n")
         if count.skipped > 0 { printOut("Left out \(count.skipped.counted("customer")) who may not be contacted.\n") }
         senderStep.show()

@@ -134,7 +134,7 @@ struct DeliverCommand {
         let address = invocation.value("to")
         try Self.checkTestAddress(invocation, for: destination.kind)
         let written = configuration.settings.destinations.filter { $0.name.value == name }
-        configuration.printAdvice(written.compactMap(configuration.identifierAdvice))
+        printError(configuration.text(of: written.compactMap(configuration.identifierAdvice)))
         if address == nil, let identifier = destination.identifier, identifier != destination.kind.identifiers.first {
             printError("warning: this does not test the identifier '\(identifier)': add --to with one of your own\n")
         }

@@ -24,7 +24,7 @@ enum ExploreCommand {
         }
         var files = try ExploredFiles(invocation, asking: Prompt())
         printOut(files.report)
-        let shop = try ExploredShop(files.takeEvents(), files.configuration, until: files.end)
+        let shop = try ExploredShop(files.takeEvents(), files.configuration, until: files.end, .terminal)
         var options = Cockpit.Options(
             customerLink: files.configuration.settings.cockpit.customerLink?.value,
             followUp: files.configuration.settings.cockpit.followUp?.value)

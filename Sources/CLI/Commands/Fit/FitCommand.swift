@@ -86,7 +86,7 @@ enum FitCommand {
 
     private static func fitState(_ invocation: Invocation, horizon: Int64?) throws -> FitReport {
         let (runner, configuration) = try invocation.stateRunner()
-        defer { runner.printWarnings() }
+        defer { runner.reportWarnings(to: printError) }
         do { return try runner.fit(configuration.map(invocation.addingEdits), horizon: horizon) } catch {
             throw invocation.failure(error.text)
         }

@@ -113,8 +113,8 @@ struct FitPublishing {
     // MARK: Manual actions
 
     private func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
-        let runner = CustomerQueryRunner(configuration)
-        defer { runner.printWarnings() }
+        let runner = CustomerQueryRunner(configuration, .terminal)
+        defer { runner.reportWarnings(to: printError) }
         let report = try runner.fit(configuration, horizon: horizon)
         printOut(report.text + "\n")
         return report.fit
@@ -148,7 +148,7 @@ struct FitPublishing {
         }
         // The configuration file may hold rules that were never reloaded, so count the customers who would move under
         // the running rules.
-        let report = try CustomerQueryRunner(configuration).fit(configuration, keepsRunningRules: true)
+        let report = try CustomerQueryRunner(configuration, .terminal).fit(configuration, keepsRunningRules: true)
         if try topic.read().fits.records != policy.fits.records {
             return FitPublishing.printNothingToDo("another fit was published in the meantime")
         }

@@ -7,6 +7,7 @@ import Offline
 import Options
 import Queries
 import Rules
+import TextIO
 
 extension Invocation {
     /// Returns the configuration for reading event files. If --config is not given and the default file does not exist,
@@ -21,7 +22,7 @@ extension Invocation {
         let plan: ReplayPlan
         do throws(TextFailure) {
             plan = try ReplayPlan(
-                configuration, command: command, config: value("config"), paths: operands, values: all)
+                configuration, .terminal, command: command, config: value("config"), paths: operands, values: all)
         } catch {
             throw usageError(error.text)
         }
@@ -35,7 +36,7 @@ extension Invocation {
         guard let state = value("state") else {
             try requireConfigurationFile()
             let live = try Configuration.forQueries(configPath)
-            return (CustomerQueryRunner(live), live)
+            return (CustomerQueryRunner(live, .terminal), live)
         }
         let configuration = try value("config").map { try Configuration.load($0, usesTopics: false) }
         return (try runner(forState: state), configuration)

@@ -35,7 +35,7 @@ struct EraseCommand {
     }
 
     private func verify() -> Int32 {
-        var search = ErasureSearch(configuration, id: id)
+        var search = ErasureSearch(configuration, id: id, .terminal)
         let report = search.run(logDirectories: invocation.all("log-dir"))
         printOut(isJSON ? report.json : report.text(now: ErasureSearch.now))
         return report.isClean ? ExitCode.success : ExitCode.failure
@@ -43,7 +43,7 @@ struct EraseCommand {
 
     private func erase() throws {
         guard let policy = configuration.erasure else { throw invocation.missingFeature("erasure: { within: 30d }") }
-        let topics = try LiveTopics(configuration, forIdentity: true)
+        let topics = try LiveTopics(configuration, .terminal, forIdentity: true)
         defer { topics.close() }
         let (aliases, alreadyErased) = (try topics.aliases(), try topics.erased())
         // The daemon erases every spelling of an email address. Show the plain one too, which the formats use.

@@ -27,7 +27,7 @@ struct MergeCommand {
         try invocation.checkCustomerIDs()
         let configuration = try invocation.configuration().withEdits()
         guard let policy = configuration.identity else { throw invocation.missingFeature("identity: {}") }
-        let topics = try LiveTopics(configuration, forIdentity: true)
+        let topics = try LiveTopics(configuration, .terminal, forIdentity: true)
         defer { topics.close() }
         let command = MergeCommand(invocation: invocation, configuration: configuration, topics: topics)
         let isNeeded = try command.preview(policy)

@@ -107,7 +107,7 @@ struct ImportedFiles {
             progress: { progress.update(.reading, table: $0, rows: $1) })
         configuration?.applyDefaults(&environment)
         if let configuration, invocation.importMayReadState(configuration) {
-            environment.earlierOrders = EarlierOrderSearch.lookup(configuration)
+            environment.earlierOrders = EarlierOrderSearch.lookup(configuration, .terminal)
         }
         environment.detectsStandardFields = isNewShop
         let linksGuests = isNewShop || invocation.flags.contains("link")

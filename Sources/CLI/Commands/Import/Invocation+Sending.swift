@@ -9,7 +9,7 @@ import TextIO
 
 extension Invocation {
     func sendingOptions(_ configuration: Configuration) -> SendingOptions {
-        var options = SendingOptions()
+        var options = SendingOptions(.terminal)
         options.shop = value("shop")
         options.fitsFirst = flags.contains("fit")
         options.announces = flags.contains("announce")

@@ -59,7 +59,7 @@ enum InitCommand {
                 format: draft.chosenFormat)
         }
         _ = try load(draft, invocation)
-        try file.write(draft.text)
+        try file.write(draft.text, .terminal)
         let sentences =
             (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
             + (file.path.map { ["Wrote \($0)."] } ?? [])

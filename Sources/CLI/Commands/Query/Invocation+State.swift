@@ -20,7 +20,8 @@ extension Invocation {
     func runner(forState path: String) throws -> CustomerQueryRunner {
         guard path == "-" || BackupReader.isBackup(path) else { return CustomerQueryRunner(try state(at: path)) }
         let needsHistory = !givenOptions.isDisjoint(with: ["moved", "list"])
-        return CustomerQueryRunner(try BackedUpShop(path, configPath: value("config"), needsHistory: needsHistory))
+        let shop = try BackedUpShop(path, configPath: value("config"), needsHistory: needsHistory, .terminal)
+        return CustomerQueryRunner(shop)
     }
 
     private func state(at path: String) throws -> StaticShard {
@@ -84,6 +85,6 @@ extension BackedUpShop {
         if let option = invocation.givenOptions.subtracting(usable).min() {
             throw invocation.usageError("--\(option) does not apply to a backup")
         }
-        try self.init(path, configPath: invocation.value("config"), needsHistory: true)
+        try self.init(path, configPath: invocation.value("config"), needsHistory: true, .terminal)
     }
 }

@@ -41,7 +41,7 @@ struct NamedList {
             printError("rfmd query: the list '\(list.name)' has neither 'folder' nor 'mail' set in the configuration\n")
             return ExitCode.configuration
         }
-        defer { runner.printWarnings() }
+        defer { runner.reportWarnings(to: printError) }
         do throws(TextFailure) {
             let table = try runner.download(HTTPRequest("/v1/customers.csv", parameters))
             let customers = max(0, try NamedList.rows(of: table) - 1)

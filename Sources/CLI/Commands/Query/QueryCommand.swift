@@ -119,7 +119,7 @@ enum QueryCommand {
     private static func send(
         _ invocation: Invocation, to runner: CustomerQueryRunner, _ requests: () throws(TextFailure) -> Int32
     ) -> Int32 {
-        defer { runner.printWarnings() }
+        defer { runner.reportWarnings(to: printError) }
         do { return try requests() } catch { return invocation.failure(error.text).code }
     }
 

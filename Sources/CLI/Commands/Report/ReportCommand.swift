@@ -97,7 +97,7 @@ struct ReportCommand {
         var files = try ExploredFiles(invocation, asking: Prompt())
         let (configuration, request) = (files.configuration, try request(files.configuration.settings.cockpit.report))
         printError(files.report)
-        let shop = try ExploredShop(files.takeEvents(), configuration, until: files.end)
+        let shop = try ExploredShop(files.takeEvents(), configuration, until: files.end, .terminal)
         printError(shop.report)
         var options = Cockpit.Options()
         options.fitHorizon = configuration.fitHorizon

@@ -57,7 +57,8 @@ enum ServeCommand {
             }
             // Whatever is wrong with the files shows before any service starts, unless they continue an import that the
             // daemon has yet to take in.
-            let early = !isNewShop && EarlierOrderSearch.needsDaemon(configuration) ? nil : try read(Prompt())
+            let early =
+                !isNewShop && EarlierOrderSearch.needsDaemon(configuration, .terminal) ? nil : try read(Prompt())
             pending.put(PendingImport { try early ?? read(nil) })
         } else {
             try requireOptionsToMatch(configuration, given)
@@ -155,7 +156,7 @@ enum ServeCommand {
 
     /// Waits a while for the intake, so that the link does not open an empty cockpit.
     private static func awaitImportedOrders(_ configuration: Configuration) {
-        guard let topics = try? LiveTopics(configuration, forIdentity: true) else { return }
+        guard let topics = try? LiveTopics(configuration, .terminal, forIdentity: true) else { return }
         _ = try? topics.reader.lag(in: topics.counts.partitions(of: configuration.outputs.requests), timeout: 60_000)
     }
 

@@ -40,7 +40,7 @@ struct ShopSetup {
         let setup = ShopSetup(
             currency: currency, rates: locale.rates, zone: chosenZone ?? ZoneLoader.machineZone,
             schema: imported?.importer.schema ?? .usual, stem: file.stem, firstPort: firstFreePort())
-        try file.write(setup.text)
+        try file.write(setup.text, .terminal)
         printOut(
             "Wrote \(invocation.absoluteConfigPath), with the currency \(currency) and the time zone \(setup.zone).\n")
         return imported

@@ -36,7 +36,7 @@ final class TopicAppender {
             throw invocation.usageError("'\(topic)' is not an input. The inputs are: \(inputs)")
         }
         if (try? configuration.localLog()?.topics())?[topic] == nil { try configuration.prepareDataFolder() }
-        let live = try LiveTopics(configuration)
+        let live = try LiveTopics(configuration, .terminal)
         defer { live.close() }
         let appender = try TopicAppender(
             topic, configuration, RecordPlacement(input, configuration, live),

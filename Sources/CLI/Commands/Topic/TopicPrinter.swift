@@ -55,7 +55,7 @@ final class TopicPrinter {
     }
 
     private init(_ topic: String, _ configuration: Configuration, _ invocation: Invocation) throws {
-        let live = try LiveTopics(configuration)
+        let live = try LiveTopics(configuration, .terminal)
         defer { live.close() }
         _ = try live.partitionCount(of: topic)
         ports = FeedPorts(live.brokers, destination: "read")

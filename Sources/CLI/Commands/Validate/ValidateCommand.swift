@@ -57,9 +57,9 @@ struct ValidateCommand {
                 note: note)
         }
         let warnings = configuration.validationWarnings.filter { !passed.contains($0.location) }
-        configuration.printAdvice(warnings.map { Advice(text: $0.message, location: $0.location, key: $0.key) })
-        configuration.printAdvice(configuration.advice)
-        configuration.printAdvice(configuration.settings.destinations.compactMap(configuration.identifierAdvice))
+        let warningAdvice = warnings.map { Advice(text: $0.message, location: $0.location, key: $0.key) }
+        let identifierAdvice = configuration.settings.destinations.compactMap(configuration.identifierAdvice)
+        printError(configuration.text(of: warningAdvice + configuration.advice + identifierAdvice))
         if sample == nil && topic == nil {
             let canDeliver = report(
                 configuration.destinationProblems(), note: "could not be checked, but the sender needs it")
@@ -195,7 +195,7 @@ struct ValidateCommand {
     }
 
     private func inspect(topic: String) throws(TextFailure) {
-        let live = try LiveTopics(configuration)
+        let live = try LiveTopics(configuration, .terminal)
         defer { live.close() }
         try inspectRecords(
             try live.records(of: topic, limit: ValidateCommand.maxRecords), "the topic '\(topic)'")

@@ -1,7 +1,6 @@
 // Connects a command to the brokers, and words their delays and failures for the user.
 import Codec
 import Model
-import TextIO
 import Worker
 
 extension Brokers {
@@ -26,7 +25,7 @@ extension TopicReader {
     /// they are read, it calls `onWait` with an explanation.
     package func scan(
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void = {},
-        onWait: (String) -> Void = { printError("\($0)\n") },
+        onWait: (String) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure) {
         var emptyPolls = 0

@@ -2,6 +2,7 @@
 import Config
 import Intake
 import Model
+import TextIO
 import Worker
 
 package final class LiveTopics {
@@ -10,16 +11,19 @@ package final class LiveTopics {
     package let reader: any TopicReader
     /// The partition count of every visible topic.
     package let counts: [String: Int32]
+    package let reporter: Reporter
 
     /// With `forIdentity`, the reader uses the intake's group, whose committed offsets show which requests have been read.
-    package init(_ configuration: Configuration, forIdentity: Bool = false) throws(TextFailure) {
+    package init(_ configuration: Configuration, _ reporter: Reporter, forIdentity: Bool = false) throws(TextFailure) {
         let client = configuration.brokers(instance: forIdentity ? "identity" : "look")
-        (brokers, outputs) = (client, configuration.outputs)
+        (brokers, outputs, self.reporter) = (client, configuration.outputs, reporter)
         counts = try client.ask(client.topics())
         reader = try client.ask((forIdentity ? client.ofIntake : client).reader())
     }
 
     package func close() { reader.close() }
+
+    package func reportWait(_ reason: String) { reporter.notice("\(reason)\n") }
 
     /// Returns the erased ids. The list is empty if the daemon has not created their topic.
     package func erased() throws(TextFailure) -> ErasedList {
@@ -70,7 +74,7 @@ package final class LiveTopics {
             for (index, partition) in counts.partitions(of: topic).enumerated() {
                 let (first, end) = try reader.range(of: partition)
                 let start = index < starts.count ? starts[index] : first
-                try reader.scan(partition, from: start, end: end, body: { body($0, partition.partition) })
+                try reader.scan(partition, from: start, end: end, onWait: reportWait) { body($0, partition.partition) }
             }
         } catch { throw brokers.failure(error) }
     }
@@ -131,7 +135,7 @@ package final class PartitionRecords: OfflineRecords {
         let (partition, reader) = (origin.partition, topics.reader)
         do throws(TransportFailure) {
             try reader.scan(
-                partition, from: remaining.lowerBound, end: end,
+                partition, from: remaining.lowerBound, end: end, onWait: topics.reportWait,
                 body: { (record: RawRecord) throws(TransportFailure) in
                     read.append(
                         BufferedRecord(

@@ -23,6 +23,7 @@ package struct ExploredShop {
     private var engines: [Engine] = []
     private var version: Version
     private let history: HistoryStore
+    private let reporter: Reporter
 
     /// The number of days of history to keep.
     private static let historyDays: Int64 = 3_660
@@ -45,8 +46,10 @@ package struct ExploredShop {
         }
     }
 
-    package init(_ events: EventLog, _ configuration: Configuration, until time: Int64) throws(TextFailure) {
-        (self.time, version) = (time, configuration.version)
+    package init(_ events: EventLog, _ configuration: Configuration, until time: Int64, _ reporter: Reporter)
+        throws(TextFailure)
+    {
+        (self.time, version, self.reporter) = (time, configuration.version, reporter)
         version.clockMode = .event
         do throws(DatabaseFailure) {
             history = try HistoryStore(Database.inMemory, .init(days: ExploredShop.historyDays, bytes: .max))
@@ -64,9 +67,9 @@ package struct ExploredShop {
     {
         let parts = (0..<min(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))), 8)).map { _ in Part(version) }
         for part in parts { prepare(part) }
-        let threads = parts.enumerated().map { [time, history] index, part in
+        let threads = parts.enumerated().map { [time, history, reporter] index, part in
             SystemThread("explore-\(index)") {
-                let progress = index == 0 ? ProgressLine() : nil
+                let progress = index == 0 ? reporter.makeProgressLine() : nil
                 defer { progress?.end() }
                 func write(atLeast count: Int) {
                     guard let recorder = part.recorder, recorder.pendingCount >= count, part.failure == nil else {
@@ -160,16 +163,17 @@ package struct ExploredShop {
         var options = options
         options.fitsOnDemand = true
         options.segments = SegmentStore(Database.inMemory)
+        let warn: @Sendable (String) -> Void = { [reporter] in reporter.notice("rfmd explore: \($0)\n") }
         let marks: FollowUpStore
         let campaigns: CampaignRecorder
         do throws(DatabaseFailure) {
             marks = try FollowUpStore(Database.inMemory)
-            campaigns = try CampaignRecorder(Database.inMemory, settings) { printError("rfmd explore: \($0)\n") }
+            campaigns = try CampaignRecorder(Database.inMemory, settings, reportProblem: warn)
         } catch {
             throw TextFailure(text: "cannot store follow-up marks and campaigns: \(error.text)")
         }
         let cockpit = Cockpit(shards, options, followUpStore: marks, campaignRecorder: campaigns)
-        cockpit.history = HistoryQueries(history, nil) { printError("rfmd explore: \($0)\n") }
+        cockpit.history = HistoryQueries(history, nil, reportProblem: warn)
         return cockpit
     }
 }

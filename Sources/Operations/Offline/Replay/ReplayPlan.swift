@@ -8,6 +8,7 @@ package struct ReplayPlan {
     /// The files grouped by input, in command-line order.
     private(set) var files: [(input: OfflineInput, files: [String])] = []
     private(set) var topics: [(input: OfflineInput, topic: String)] = []
+    let reporter: Reporter
 
     /// If a file is in the wrong format, the error message suggests converting it and piping the result to this
     /// command.
@@ -24,11 +25,12 @@ package struct ReplayPlan {
 
     /// `values` returns the values of a command-line option.
     package init(
-        _ configuration: Configuration, command: String, config: String?, paths: [String], values: (String) -> [String]
+        _ configuration: Configuration, _ reporter: Reporter, command: String, config: String?, paths: [String],
+        values: (String) -> [String]
     ) throws(TextFailure) {
         let names = configuration.inputTopics
         defaultInput = names[0]
-        self.config = config
+        (self.config, self.reporter) = (config, reporter)
         self.command = "rfmd \(command)" + (config.map { " --config \(ShellText.word($0))" } ?? "")
         currencyCheck = DefaultCurrencyCheck(configuration, path: config)
         func input(_ topic: String, _ option: String) throws(TextFailure) -> OfflineInput {

@@ -76,7 +76,7 @@ package final class Replayer {
 
     /// Applies all records, advances the clock to `until` and fires the timers that are due by then.
     package func run(until: Int64?) throws(TextFailure) {
-        let live = plan.topics.isEmpty ? nil : try LiveTopics(configuration)
+        let live = plan.topics.isEmpty ? nil : try LiveTopics(configuration, plan.reporter)
         defer { live?.close() }
         // Load the list of erased ids, because the input topics still hold the records of erased customers.
         let erased = configuration.erasure == nil ? ErasedList() : try live?.erased() ?? ErasedList()

@@ -6,7 +6,6 @@ import Delivery
 import Model
 import Rules
 import Settings
-import TextIO
 
 package struct Advice {
     package let text: String
@@ -36,11 +35,11 @@ extension Configuration {
         visitorAdvice + consentAdvice + severalConsentsAdvice + contactAdvice + overlapAdvice
     }
 
-    package func printAdvice(_ advice: [Advice]) {
-        for item in advice {
+    package func text(of advice: [Advice]) -> String {
+        advice.map { item in
             let place = "\(settings.file):\(item.location.line):\(item.location.column)"
-            printError("\(place): warning: \(item.key): \(item.text)\n")
-        }
+            return "\(place): warning: \(item.key): \(item.text)\n"
+        }.joined()
     }
 
     private var visitorAdvice: [Advice] {

@@ -75,8 +75,8 @@ package struct NewConfigurationFile {
     }
 
     /// Creates the file. It fails if another process has created it since the check.
-    package func write(_ text: String) throws(TextFailure) {
-        guard let path else { return printOut(text) }
+    package func write(_ text: String, _ reporter: Reporter) throws(TextFailure) {
+        guard let path else { return reporter.result(text) }
         let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         if descriptor < 0 { throw NewConfigurationFile.failure(path, errno) }
         defer { close(descriptor) }
