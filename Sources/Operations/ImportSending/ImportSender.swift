@@ -273,18 +273,23 @@ package struct ImportSender {
     /// Returns advice on the refunds that were rejected because their orders had not been imported yet, if any.
     private func replayAdvice(_ importer: Importer, _ live: LiveTopics) throws(TransportFailure) -> String? {
         let providers = configuration.inputSources.filter { $0.sales?.role == .payments }
-        let inputs = (configuration.sources(ofShop: options.shop) + providers).filter(\.tracksOwners).map(
-            \.topic)
+        let inputs = (configuration.sources(ofShop: options.shop) + providers).filter(\.tracksOwners)
         let outputs = configuration.outputs
         guard !inputs.isEmpty, let partitions = live.counts[outputs.deadLetters] else { return nil }
         let queue = try DeadLetterQueue(client, outputs, topics: [outputs.deadLetters: partitions]) { _ in }
         defer { queue.close() }
         var waiting: [String: Int] = [:]
+        // A mapper that knows no order rejects such a record again, and names the order.
+        let mappers = inputs.map { OfflineMapper($0, owners: OrderOwnerIndex(isStored: false), configuration.registry) }
+        let (bytes, now) = (ByteBuffer(), TrustedClock().now())
         try queue.forEachDeadLetter { letter in
-            let parts = letter.message.split(separator: "\(RecordMapper.unknownOrderPrefix) '")
-            if parts.count > 1, inputs.contains(letter.source.topic), !letter.isReplayed, letter.supersededBy == nil {
-                waiting[String(parts[1].prefix { $0 != "'" }), default: 0] += 1
-            }
+            guard letter.reason == RejectionReason.missingField.name, !letter.isReplayed, letter.supersededBy == nil,
+                let input = inputs.firstIndex(where: { $0.topic == letter.source.topic })
+            else { return true }
+            let record = OfflineRecord(letter.record, origin: .init(letter.source), offset: letter.offset, in: bytes)
+            // Give up if the schema registry does not respond, because every further record would wait for it too.
+            guard let outcome = try? mappers[input].read(record, now: now) else { return false }
+            if case .rejected(let rejection) = outcome, let id = rejection.unknownOrder { waiting[id, default: 0] += 1 }
             return true
         }
         var count = 0

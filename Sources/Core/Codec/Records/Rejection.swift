@@ -97,15 +97,25 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
 
 /// Why a record was rejected, and the offending field, if any.
 package struct Rejection: Error, Equatable, Sendable {
+    /// What commands need to know in order to give advice. It is boxed, so that a decoder's result stays small.
+    package indirect enum Cause: Equatable, Sendable {
+        case unknownOrder(id: String)
+        case timeWithoutZone
+        /// The amount, which is at one of these paths, may be a base64 decimal.
+        case binaryAmount(paths: [String])
+    }
+
     package var reason: RejectionReason
     package var field: String?
     /// A user-facing description of what the field should have contained.
     package var expected: String?
+    package var cause: Cause?
 
-    package init(_ reason: RejectionReason, field: String? = nil, expected: String? = nil) {
+    package init(_ reason: RejectionReason, field: String? = nil, expected: String? = nil, cause: Cause? = nil) {
         self.reason = reason
         self.field = field
         self.expected = expected
+        self.cause = cause
     }
 
     /// Creates the rejection for a currency without a configured exchange rate. `code` is the code in the record.
@@ -116,6 +126,8 @@ package struct Rejection: Error, Equatable, Sendable {
                 "\(money.currency) (money.currency) or a currency in money.rates, but found \(code): add a rate for it, or change money.currency"
         )
     }
+
+    package var unknownOrder: String? { if case .unknownOrder(let id)? = cause { id } else { nil } }
 
     package var message: String {
         let text = expected.map { "expected \($0)" } ?? reason.message

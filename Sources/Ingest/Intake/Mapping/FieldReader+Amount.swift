@@ -186,10 +186,11 @@ extension FieldReader {
             case .noAmount:
                 // Connectors encode decimals as base64. Without a schema we cannot tell whether this value is such a
                 // decimal, so we only add a hint.
-                let hint =
-                    EmbeddedDocument.bytes(ofBase64: bytes) == nil
-                    ? "" : "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }"
-                throw invalid(rule, field, "an amount such as 12.50, but found '\(excerpt)'\(hint)")
+                let expected = "an amount such as 12.50, but found '\(excerpt)'"
+                if EmbeddedDocument.bytes(ofBase64: bytes) == nil { throw invalid(rule, field, expected) }
+                throw invalid(
+                    rule, field, expected + "; if this is a base64-encoded decimal, set its scale: { at: …, scale: 2 }",
+                    cause: .binaryAmount(paths: rule.sources(field).flatMap(\.paths).map(\.text)))
             case .ambiguous:
                 throw invalid(
                     rule, field, "an amount, but '\(excerpt)' is ambiguous: set decimal: \",\" or decimal: \".\"")

@@ -423,7 +423,8 @@ final class FieldReader {
             guard let zone = options.zone ?? (view.encoding != .plain || type == .localTimeText ? .utc : nil) else {
                 throw invalid(
                     rule, field,
-                    "a time with a time zone; otherwise set one in the mapping, such as zone: Europe/Berlin")
+                    "a time with a time zone; otherwise set one in the mapping, such as zone: Europe/Berlin",
+                    cause: .timeWithoutZone)
             }
             return zone.timestamp(ofLocal: local)
         }
@@ -435,8 +436,8 @@ final class FieldReader {
         Rejection(.missingField, field: field.name, expected: "a value\(FieldReader.pathList(rule.sources(field)))")
     }
 
-    func invalid(_ rule: MappingRule, _ field: Field, _ expected: String) -> Rejection {
-        Rejection(.wrongField, field: field.name, expected: expected + FieldReader.pathList(rule.sources(field)))
+    func invalid(_ rule: MappingRule, _ field: Field, _ expected: String, cause: Rejection.Cause? = nil) -> Rejection {
+        Rejection(.wrongField, field: field.name, expected: expected + Self.pathList(rule.sources(field)), cause: cause)
     }
 
     /// Lists a field's paths for an error message, as in ` (at /total or /amount)`.

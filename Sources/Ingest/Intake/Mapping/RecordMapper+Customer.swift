@@ -4,9 +4,6 @@ import Codec
 import Model
 
 extension RecordMapper {
-    /// The prefix that `Rejection.expected` has when a record is valid but its order is unknown.
-    package static let unknownOrderPrefix = "the customer of the order"
-
     /// Appends the placeholder that is stored as the owner of an anonymous order. The placeholder is not a valid
     /// customer id.
     func anonymousOwner() -> Range<Int> {
@@ -147,8 +144,8 @@ extension RecordMapper {
                 throw Rejection(
                     .missingField, field: Field.customerID.name,
                     expected:
-                        "\(RecordMapper.unknownOrderPrefix) '\(name)', but that order has not been seen in the inputs of the shop '\(mapping.shop)'"
-                )
+                        "the customer of the order '\(name)', but that order has not been seen in the inputs of the shop '\(mapping.shop)'",
+                    cause: .unknownOrder(id: String(decoding: fields.bytes(order), as: UTF8.self)))
             }
             if sources.contains(where: { if case .anonymous = $0 { true } else { false } }) { return nil }
             if fields.hasIgnoredCustomer(rule) { return nil }

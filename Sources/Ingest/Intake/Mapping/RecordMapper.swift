@@ -135,7 +135,7 @@ package final class RecordMapper {
                     let position = "event \(position + 1) of the record"
                     throw Rejection(
                         error.reason, field: error.field.map { "\(position): \($0)" } ?? position,
-                        expected: error.expected)
+                        expected: error.expected, cause: error.cause)
                 }
             }
             if view.exceededDocumentLimit {

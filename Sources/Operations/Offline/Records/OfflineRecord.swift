@@ -35,13 +35,14 @@ package struct OfflineRecord {
 }
 
 extension OfflineRecord {
-    /// Creates a record that was read from a topic.
-    package init(
-        origin: Origin, offset: Int64, timestamp: Int64?, key: UnsafeRawBufferPointer?, value: UnsafeRawBufferPointer?,
-        headers: [RecordHeader]
-    ) {
-        (self.origin, self.offset, self.timestamp) = (origin, offset, timestamp)
-        (self.key, self.value, self.headers) = (key, value, headers)
+    /// Copies a record's key and value into `bytes`, which must outlive the result.
+    package init(_ record: CopiedRecord, origin: Origin, offset: Int64, in bytes: ByteBuffer) {
+        bytes.removeAll()
+        bytes.append(contentsOf: (record.key ?? []) + (record.value ?? []))
+        let keyEnd = record.key?.count ?? 0
+        self.init(origin: origin, offset: offset, timestamp: record.timestamp, headers: record.headers)
+        if record.key != nil { key = UnsafeRawBufferPointer(rebasing: bytes.bytes[..<keyEnd]) }
+        if record.value != nil { value = UnsafeRawBufferPointer(rebasing: bytes.bytes[keyEnd...]) }
     }
 }
 

@@ -34,7 +34,7 @@ package struct RecordReport {
         case .event(let kind): kind
         case .skipped(let explanation): "skipped: \(explanation)"
         // Count all refunds for unknown orders as one category, even though each names a different order.
-        case .rejected(let rejection, _) where rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true:
+        case .rejected(let rejection, _) where rejection.unknownOrder != nil:
             "rejected: \(rejection.reason.name): it refers to an order that is not in the sample"
         case .rejected: "rejected: \(explanation)"
         }
@@ -116,7 +116,7 @@ package final class RecordInspector {
             let field = rejection.expected == nil ? Field.allCases.first { $0.name == rejection.field } : nil
             let finding = mapper.mapper.explanations.first
             // A refund may refer to an order that precedes the sample. That does not mean the mapping is wrong.
-            let lacksOrder = rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true
+            let lacksOrder = rejection.unknownOrder != nil
             if rejection.reason == .missingField, !lacksOrder, missing == nil, let finding {
                 missing = missingFields(finding)
             }

@@ -89,7 +89,7 @@ package enum FormatDetection {
         }
         // Keep the zone even if it does not make more records readable. With the zone set, a record may be rejected for
         // a second reason, which the next step can fix.
-        if best.rejections.contains(where: { $0.message.contains("zone") }) {
+        if best.rejections.contains(where: { $0.cause == .timeWithoutZone }) {
             var input = best.input
             input.zone = zone
             let trial = try FormatTrial(input, sample, currency: currency)

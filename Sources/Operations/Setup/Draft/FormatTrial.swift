@@ -95,16 +95,17 @@ struct FormatTrial {
 
     private mutating func count(_ rejection: Rejection) {
         // A refund may refer to an order that precedes the sample. That says nothing about the format.
-        if rejection.expected?.hasPrefix(RecordMapper.unknownOrderPrefix) == true { return }
+        if rejection.unknownOrder != nil { return }
         // This rejection means that the format recognised an erase request.
         if rejection.reason == .erasureOff {
             uncounted += 1
             return
         }
         rejections.append(rejection)
-        if binaryAmountPaths.isEmpty, rejection.field == Field.amount.name, rejection.message.contains("base64") {
-            binaryAmountPaths = rejection.message.split(whereSeparator: { " ()".contains($0) })
-                .filter { $0.wholeMatch(of: /\/[a-z_]+/) != nil }.map(String.init)
+        if binaryAmountPaths.isEmpty, rejection.field == Field.amount.name,
+            case .binaryAmount(let paths)? = rejection.cause
+        {
+            binaryAmountPaths = paths.filter { $0.wholeMatch(of: /\/[a-z_]+/) != nil }
         }
     }
 

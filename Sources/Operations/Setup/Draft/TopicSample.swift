@@ -27,15 +27,7 @@ package struct TopicSample {
         let origin = OfflineRecord.Origin(TopicPartition(topic: "sample", partition: 0))
         let bytes = ByteBuffer()
         for (index, record) in records.enumerated() {
-            bytes.removeAll()
-            bytes.append(contentsOf: (record.key ?? []) + (record.value ?? []))
-            let keyEnd = record.key?.count ?? 0
-            try body(
-                OfflineRecord(
-                    origin: origin, offset: Int64(index), timestamp: record.timestamp,
-                    key: record.key.map { _ in UnsafeRawBufferPointer(rebasing: bytes.bytes[..<keyEnd]) },
-                    value: record.value.map { _ in UnsafeRawBufferPointer(rebasing: bytes.bytes[keyEnd...]) },
-                    headers: record.headers))
+            try body(OfflineRecord(record, origin: origin, offset: Int64(index), in: bytes))
         }
     }
 
