@@ -16,9 +16,9 @@ package enum BuiltInFormats: EmbeddedFiles {
     /// RudderStack uses the same event format as Segment.
     package static let aliases = ["rudderstack": "segment"]
 
-    /// Reads the role from a format's file, for commands that have no input with that format yet.
-    package static func role(of name: String) -> SourceTraits.Role? {
-        file(name).flatMap { SettingsLoader.readFormat($0, name, Problems(), PortraitSchema()) }?.traits?.role
+    /// Reads the traits from a format's file, for commands that have no input with that format yet.
+    package static func traits(of name: String) -> SourceTraits? {
+        file(name).flatMap { SettingsLoader.readFormat($0, name, Problems(), PortraitSchema()) }?.traits
     }
 }
 

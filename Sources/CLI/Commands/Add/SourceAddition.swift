@@ -86,7 +86,7 @@ struct SourceAddition {
         if change.settings.routesCustomers, let time = change.editor.scalar(at: ["inputs", "0", "click_dedup"]) {
             keys.append("click_dedup: \(time.quotedJSON)")
         }
-        let role = BuiltInFormats.role(of: format)
+        let role = BuiltInFormats.traits(of: format)?.role
         if role?.isSeller == true && change.inputs.contains(where: { $0.formatName == format }) {
             // A payment provider's ids are unique across all of its accounts.
             let hasPrefix = role != .payments

@@ -1,5 +1,5 @@
 # Adyen's standard webhooks with manual capture, in full or in parts. Only captured amounts count.
-source: { name: adyen-captures, role: payments }
+source: { name: adyen-captures, role: payments, priority: 1 }
 each: /notificationItems/*/NotificationRequestItem
 test: { record/live: false }
 events:

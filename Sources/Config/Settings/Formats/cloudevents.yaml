@@ -1,5 +1,5 @@
 # CloudEvents 1.0, structured or binary, with rfmd's field names in the data. `type` ends with the event kind, as in com.shop.purchase.
-source: { name: cloudevents, role: events, envelope: cloudevents }
+source: { name: cloudevents, role: events, envelope: cloudevents, priority: 2 }
 kind:
   at: [header/ce_type, /type]
   purchase: [purchase, "*.purchase", "*.purchase.v*"]

@@ -1,6 +1,6 @@
 # Order documents that Debezium captures from a MongoDB collection.
 # With the ExtractNewDocumentState transformation, the record is just the document.
-source: { name: debezium-mongodb, role: database, envelope: debezium }
+source: { name: debezium-mongodb, role: database, envelope: debezium, documents: true }
 each: [/after, record]
 names: loose
 # Debezium's initial snapshot of the collection is backfill.

@@ -1,6 +1,6 @@
 # Rows of an orders table that a JDBC source connector reads again whenever they change.
 # A base64 decimal without a schema needs its scale: fields: { amount: { at: /TOTAL, scale: 2 } }
-source: { name: jdbc, role: database }
+source: { name: jdbc, role: database, priority: 1 }
 names: loose
 # A row that is marked as deleted does not count. Each of these may be a flag or a time.
 deleted:

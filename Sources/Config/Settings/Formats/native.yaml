@@ -1,5 +1,5 @@
 # Flat JSON with rfmd's own field names (docs/inputs.md).
-source: { name: native, role: events }
+source: { name: native, role: events, priority: 3 }
 kind:
   at: /type
   purchase: [purchase]

@@ -60,7 +60,7 @@ extension IntakeSettings {
                 }
             }
         }
-        if formatName == InputSettings.Format.debezium.rawValue {
+        if edited.traits?.envelope == .debezium {
             // The format's first event rule skips deleted rows. Copy it into the input's own mapping, so that it
             // applies whichever kind the input assigns to other rows.
             inlineMapping.events = Array(edited.events.prefix(1))
@@ -115,11 +115,11 @@ extension IntakeSettings {
     }
 
     private mutating func addAlternativeSpellings() {
-        let name = formatName
+        let envelope = format?.traits?.envelope
         func paths(_ pointers: [Located<String>]) -> [Located<String>] {
             pointers.flatMap { pointer in
                 [pointer]
-                    + IntakeSettings.alternatives(of: pointer.value, in: name).map {
+                    + IntakeSettings.alternatives(of: pointer.value, in: envelope).map {
                         Located($0, location: pointer.location, key: pointer.key)
                     }
             }
@@ -132,7 +132,7 @@ extension IntakeSettings {
                 return source
             }
         }
-        guard name == InputSettings.Format.cloudevents.rawValue else { return }
+        guard envelope == .cloudevents else { return }
         // A CloudEvents type may have a dotted prefix and a version suffix, as in `com.shop.purchase.v2`.
         inlineMapping.kinds = inlineMapping.kinds.mapValues { values in
             values.flatMap { value -> [MappingSettings.Value] in
@@ -145,8 +145,8 @@ extension IntakeSettings {
     }
 
     /// Returns the extra paths that the intake must try in order to resolve `pointer` the way a direct input does.
-    private static func alternatives(of pointer: String, in format: String) -> [String] {
-        switch InputSettings.Format(rawValue: format) {
+    private static func alternatives(of pointer: String, in envelope: SourceTraits.Envelope?) -> [String] {
+        switch envelope {
         case .debezium?:
             // A direct input's JSON pointer is relative to the whole record, whereas an intake path is relative to the
             // database row. The intake also removes the `payload` envelope of a record that has a schema.

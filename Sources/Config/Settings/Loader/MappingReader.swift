@@ -30,7 +30,9 @@ struct MappingReader {
             envelope: section.choice("envelope", SourceTraits.Envelope.self),
             hasLocalTimestamps: section.flag("local_timestamps") ?? false,
             hasPayerIDs: section.flag("payer_ids") ?? false,
-            provenProviders: providers.compactMap { source.text(of: $0, key: source.fullKey("proven_with"))?.value })
+            provenProviders: providers.compactMap { source.text(of: $0, key: source.fullKey("proven_with"))?.value },
+            holdsDocuments: section.flag("documents") ?? false,
+            priority: section.integer("priority", in: 0...9) ?? 0)
     }
 
     private enum Names: String, CaseIterable { case exact, loose }

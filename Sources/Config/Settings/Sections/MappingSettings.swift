@@ -175,6 +175,12 @@ package struct SourceTraits: Sendable {
     package var hasPayerIDs: Bool
     /// The providers whose usual module for this shop platform names the order in each payment.
     package var provenProviders: [String]
+    package var holdsDocuments: Bool
+    /// If two formats read a sample equally well, the one with the higher priority is chosen.
+    package var priority: Int
+
+    /// Whether the records are rfmd's own events, with nothing around them.
+    package var isNative: Bool { role == .events && envelope == nil }
 }
 
 /// The settings of an input whose records the intake converts to native events.

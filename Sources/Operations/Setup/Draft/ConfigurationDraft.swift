@@ -67,7 +67,10 @@ package struct ConfigurationDraft {
         }
     }
 
-    private var isTracker: Bool { (match?.input.format ?? chosenFormat).flatMap(BuiltInFormats.role) == .tracker }
+    private var isNative: Bool { chosenFormat.map { BuiltInFormats.traits(of: $0)?.isNative == true } ?? true }
+    private var isTracker: Bool {
+        (match?.input.format ?? chosenFormat).flatMap(BuiltInFormats.traits)?.role == .tracker
+    }
     package var guessesFormat: Bool { chosenFormat == nil && !hasRecords }
     /// Whether the user must write a mapping before rfmd can read the topic.
     package var needsMapping: Bool { chosenFormat == nil && hasRecords && match == nil }
@@ -142,7 +145,7 @@ package struct ConfigurationDraft {
     private var inputLines: [String] {
         if needsMapping { return ["intake: true"] + ConfigurationDraft.mappingSkeleton }
         let format = chosenFormat ?? "native"
-        let input = match?.input ?? FormatTrial.Input(format: format, usesIntake: isCompacted || format != "native")
+        let input = match?.input ?? FormatTrial.Input(format: format, usesIntake: isCompacted || !isNative)
         let guessNote = guessesFormat ? "This format is a guess. " : ""
         let intakeNote =
             input.usesIntake
@@ -205,7 +208,7 @@ package struct ConfigurationDraft {
                 "The file declares \(names.joined(separator: ", ")). Remove any that rfmd should not collect.")
         } else if exportedNames != nil {
             findings.append("The exports have none of the usual attributes and dimensions (docs/import.md).")
-        } else if !hasRecords && chosenFormat ?? "native" != "native" {
+        } else if !hasRecords && !isNative {
             findings.append("Opt-outs are recorded only once you declare a consent (docs/portraits.md).")
         }
         if webhookSetup != nil && !receivesOptOuts {

@@ -30,11 +30,16 @@ package enum FormatDetection {
         var currencies: [String] { trial.currencies.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key) }
     }
 
-    /// The formats for database rows. They accept many names for each field, so they also match many records that are
-    /// really in another format.
-    private static let rowFormats = ["jdbc", "debezium", "debezium-mongodb"]
-    /// The formats that win a tie. Adyen's two formats tie if there is a capture for each payment.
-    private static let preferredFormats = ["native", "cloudevents", "adyen-captures"]
+    /// The built-in formats without their aliases, in the order in which they win a tie.
+    private static let candidates: [(name: String, traits: SourceTraits)] = {
+        let names = BuiltInFormats.names.filter { BuiltInFormats.aliases[$0] == nil }
+        let all = names.compactMap { name in BuiltInFormats.traits(of: name).map { (name: name, traits: $0) } }
+        return all.sorted { $0.traits.priority > $1.traits.priority }
+    }()
+
+    private static func formats(where condition: (SourceTraits) -> Bool) -> [String] {
+        candidates.filter { condition($0.traits) }.map(\.name)
+    }
 
     /// `currency` and `zone` are the shop's defaults for amounts without a currency and times without a zone. If
     /// `format` is given, no other format is tried.
@@ -49,11 +54,10 @@ package enum FormatDetection {
                 try FormatDetection.trial(of: name, sample, currency: currency, zone: zone)
             }.filter(\.fits)
         }
-        let listed = FormatDetection.preferredFormats + FormatDetection.rowFormats + BuiltInFormats.aliases.keys
-        let systemTrials = try trials(
-            format.map { [$0] } ?? FormatDetection.preferredFormats
-                + BuiltInFormats.names.filter { !listed.contains($0) })
-        let rowTrials = try trials(format == nil ? FormatDetection.rowFormats : [])
+        let systemTrials = try trials(format.map { [$0] } ?? Self.formats { $0.role != .database })
+        // The formats for database rows accept many names for each field, so they also match many records that are
+        // really in another format.
+        let rowTrials = try trials(format == nil ? Self.formats { $0.role == .database } : [])
         let debezium = try FormatDetection.debeziumFormat(of: sample)
         let rows = rowTrials.first { $0.input.format == debezium } ?? FormatTrial.best(rowTrials)
         // A system-specific format such as Shopify's skips some records on purpose. It therefore beats a database row
@@ -64,7 +68,7 @@ package enum FormatDetection {
             return
         }
         var match = Match(input: trial.input, trial: trial)
-        if trial.input.format == "native" {
+        if BuiltInFormats.traits(of: trial.input.format)?.isNative == true {
             match.intakeReason = try FormatDetection.intakeReason(trial, sample, currency: currency)
             match.input.usesIntake = match.intakeReason != nil
         } else {
@@ -108,17 +112,17 @@ package enum FormatDetection {
     /// the same records, so counts alone cannot tell them apart.
     private static func debeziumFormat(of sample: TopicSample) throws(TextFailure) -> String? {
         let finder = PointerFinder()
-        var format: String?
+        var holdsDocuments: Bool?
         try sample.forEachRecord { record in
-            guard format == nil, let value = record.value else { return }
+            guard holdsDocuments == nil, let value = record.value else { return }
             let connector = finder.first(["/source/connector", "/payload/source/connector"], in: value)?.value
             if connector == "mongodb" || finder.first(["/_id"], in: value) != nil {
-                format = "debezium-mongodb"
+                holdsDocuments = true
             } else if connector != nil || finder.first(["/__op", "/__deleted", "/__source_ts_ms"], in: value) != nil {
-                format = "debezium"
+                holdsDocuments = false
             }
         }
-        return format
+        return formats { $0.envelope == .debezium && $0.holdsDocuments == holdsDocuments }.first
     }
 
     /// Returns the reason that native events need the intake, or nil if they can be read directly.
