@@ -85,14 +85,12 @@ package struct ReceiveRoute: Sendable {
 
     /// Returns the source text of each element if `list` finds an array of objects, and otherwise the whole body.
     private func objects(in body: [UInt8], limit: Int, list: (Node) -> Node?) throws(Refusal) -> [[UInt8]] {
-        let document = Document()
-        defer { withExtendedLifetime(document) {} }
-        let values: [[UInt8]]? = body.withUnsafeBytes { bytes in
-            guard let array = document.read(bytes).flatMap(list), array.isArray, array.children.allSatisfy(\.isObject)
-            else { return [body] }
-            return array.children.count { _ in true } > limit ? nil : array.children.map { Array($0.bytes) }
+        let values = Document.reading(body) { root -> Result<[[UInt8]], Refusal> in
+            guard let array = list(root), array.isArray, array.children.allSatisfy(\.isObject)
+            else { return .success([body]) }
+            if array.children.count(where: { _ in true }) > limit { return .failure(.tooLarge) }
+            return .success(array.children.map { Array($0.bytes) })
         }
-        guard let values else { throw .tooLarge }
-        return values
+        return try (values ?? .success([body])).get()
     }
 }

@@ -18,15 +18,11 @@ extension ChatKind {
     /// Classifies a response by the code in the body field named `member`. `meaning` returns nil for an unrecognised
     /// code.
     static func verdict(on response: WebPool.Response, member: StaticString, meaning: (Int) -> Verdict?) -> Verdict {
-        let document = Document()
-        let code: Int? = withExtendedLifetime(document) {
-            response.body.withUnsafeBytes { body in
-                guard !body.isEmpty, let root = document.read(body), root.isObject, let code = root.member(member),
-                    code.isNumber || code.isString
-                else { return nil }
-                return Int(code.asText)
-            }
+        let text = Document.reading(response.body) { root -> String in
+            guard root.isObject, let code = root.member(member), code.isNumber || code.isString else { return "" }
+            return code.asText
         }
+        let code = text.flatMap { Int($0) }
         if let byStatus = Verdict(status: response) {
             return (400..<500).contains(response.status) ? code.flatMap(meaning) ?? byStatus : byStatus
         }

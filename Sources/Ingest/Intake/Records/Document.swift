@@ -15,6 +15,13 @@ package final class Document {
         guard let base = json.baseAddress, json.count > 0 else { return nil }
         return csj_tree(parser, base, json.count).map(Node.init)
     }
+
+    /// Parses `json` and calls `body` with the root node. Returns nil if the input is not valid JSON.
+    package static func reading<Result>(_ json: [UInt8], _ body: (Node) -> Result) -> Result? {
+        let document = Document()
+        defer { withExtendedLifetime(document) {} }
+        return json.withUnsafeBytes { document.read($0).map(body) }
+    }
 }
 
 /// A value in a parsed document.

@@ -78,13 +78,11 @@ struct CampaignRequest {
     /// Returns the recipients listed in the body. An empty body means no recipients.
     func recipients() throws(Problem) -> [CampaignMember] {
         if request.body.isEmpty { return [] }
-        let document = Document()
-        let rows: [Result<CampaignMember, TextFailure>]? = request.body.withUnsafeBytes { bytes in
-            guard let list = document.read(bytes)?.member("recipients"), list.isArray else { return nil }
+        let rows = Document.reading(request.body) { root -> [Result<CampaignMember, TextFailure>]? in
+            guard let list = root.member("recipients"), list.isArray else { return nil }
             return list.children.map(CampaignRequest.member)
         }
-        withExtendedLifetime(document) {}
-        guard let rows else {
+        guard case let rows?? = rows else {
             throw Problem(
                 400, "the field 'recipients' is required", "{\"recipients\": [[\"c7\", \"holdout\", 1767225600000]]}")
         }

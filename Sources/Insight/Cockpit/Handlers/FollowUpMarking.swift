@@ -20,17 +20,15 @@ struct MarkRequest {
     var note: String?
 
     init(_ body: [UInt8]) throws(Problem) {
-        let document = Document()
         // The non-null members of the body. `text` is empty for objects and arrays.
         var members: [String: (text: String, isString: Bool)] = [:]
-        body.withUnsafeBytes { bytes in
-            guard let root = document.read(bytes), root.isObject else { return }
+        Document.reading(body) { root -> Void in
+            guard root.isObject else { return }
             for member in root.children where !member.isNull {
                 let text = member.isContainer ? "" : String(decoding: member.bytes, as: UTF8.self)
                 members[String(decoding: member.key, as: UTF8.self)] = (text, member.isString)
             }
         }
-        withExtendedLifetime(document) {}
         guard let done = members["done"].flatMap({ Bool($0.text) }) else {
             throw Problem(400, "the field 'done' is required", "expected {\"done\": true} or {\"done\": false}")
         }

@@ -127,12 +127,10 @@ struct UploadHandlers {
     private func array<Element>(
         _ name: StaticString, like example: String, _ element: (Node) -> Element?
     ) throws(Problem) -> [Element] {
-        let document = Document()
-        defer { withExtendedLifetime(document) {} }
-        let elements = call.request.body.withUnsafeBytes { bytes in
-            document.read(bytes)?.member(name).flatMap { $0.isArray ? $0.children.map(element) : nil }
+        let elements = Document.reading(call.request.body) { root -> [Element?]? in
+            root.member(name).flatMap { $0.isArray ? $0.children.map(element) : nil }
         }
-        guard let elements, elements.allSatisfy({ $0 != nil }) else {
+        guard case let elements?? = elements, elements.allSatisfy({ $0 != nil }) else {
             throw Problem(400, "invalid request", "expected a body such as \(example)")
         }
         return elements.compactMap(\.self)

@@ -204,10 +204,9 @@ package final class CampaignRecorder: Sendable {
     /// Saves how many actions the sender has delivered for each arm, or variant, of each playbook. The counts are
     /// summed across destinations, because an arm's destination can change during the measurement.
     private func saveDelivered(_ senderStatus: String) throws(DatabaseFailure) {
-        let document = Document()
         var counts: [[String]: Int] = [:]
-        Array(senderStatus.utf8).withUnsafeBytes { body in
-            guard let destinations = document.read(body)?.member("destinations") else { return }
+        Document.reading(Array(senderStatus.utf8)) { root -> Void in
+            guard let destinations = root.member("destinations") else { return }
             for action in destinations.children.compactMap({ $0.member("actions") }).flatMap(\.children) {
                 guard let playbook = action.string("playbook"), let phase = action.string("phase"),
                     let arm = action.string("arm"), let delivered = action.member("delivered"),
@@ -216,7 +215,6 @@ package final class CampaignRecorder: Sendable {
                 counts[[playbook, phase, arm], default: 0] += Int(count)
             }
         }
-        withExtendedLifetime(document) {}
         for (key, count) in counts { try store.setDelivered(count, playbook: key[0], phase: key[1], arm: key[2]) }
     }
 

@@ -17,25 +17,25 @@ package struct DestinationsReport {
     /// Writes the `delivery` member. Fields are copied one by one, because the response may come from another program
     /// listening at that address.
     package func write(to json: JSONWriter) {
-        let (document, body) = (Document(), Array(((try? status.get()) ?? "").utf8))
-        body.withUnsafeBytes { body in
-            let root = document.read(body)
-            let list = root?.member("destinations").flatMap { $0.isArray ? Array($0.children) : nil }
-            let destinations = list?.allSatisfy(DestinationsReport.isDestination) == true ? list : nil
-            json.object("delivery") {
-                switch status {
-                case .failure(let failure): json.string("problem", failure.text)
-                case .success:
-                    json.string("problem", destinations == nil ? "another program is listening at deliver.listen" : nil)
-                }
-                json.objects("destinations", destinations ?? []) { destination in write(destination, to: json) }
-                let orphans = root?.elements("orphaned") ?? []
-                if destinations != nil && !orphans.isEmpty {
-                    json.objects("orphaned", orphans) { orphan in write(orphan: orphan, to: json) }
-                }
+        let body = Array(((try? status.get()) ?? "").utf8)
+        if Document.reading(body, { write(root: $0, to: json) }) == nil { write(root: nil, to: json) }
+    }
+
+    private func write(root: Node?, to json: JSONWriter) {
+        let list = root?.member("destinations").flatMap { $0.isArray ? Array($0.children) : nil }
+        let destinations = list?.allSatisfy(DestinationsReport.isDestination) == true ? list : nil
+        json.object("delivery") {
+            switch status {
+            case .failure(let failure): json.string("problem", failure.text)
+            case .success:
+                json.string("problem", destinations == nil ? "another program is listening at deliver.listen" : nil)
+            }
+            json.objects("destinations", destinations ?? []) { destination in write(destination, to: json) }
+            let orphans = root?.elements("orphaned") ?? []
+            if destinations != nil && !orphans.isEmpty {
+                json.objects("orphaned", orphans) { orphan in write(orphan: orphan, to: json) }
             }
         }
-        withExtendedLifetime(document) {}
     }
 
     private static func isDestination(_ node: Node) -> Bool {

@@ -6,9 +6,7 @@ extension Edit {
     /// True if the edit defines a one-off campaign.
     package var definesOneOff: Bool {
         guard object.kind == .playbook, case .set(let text) = change else { return false }
-        let document = Document()
-        defer { withExtendedLifetime(document) {} }
-        return Array(text.utf8).withUnsafeBytes { document.read($0)?.member("trigger")?.member("once") != nil }
+        return Document.reading(Array(text.utf8)) { $0.member("trigger")?.member("once") != nil } == true
     }
 }
 
