@@ -9,10 +9,12 @@ import Worker
 @Suite struct RepairChoiceTests {
     private static let night: Int64 = 1_772_334_000_000
     private let whole = RepairChoice.Rehearsal.planned(time: night, losses: [], hasDoubts: false)
-    private var choice = RepairChoice(commands: OperatorCommands(), bootstrap: "b:9092", group: "g", sessionSeconds: 46)
+    private var choice = RepairChoice(
+        commands: OperatorCommands(configPath: "usual.yaml"), bootstrap: "b:9092", group: "g", sessionSeconds: 46)
 
+    /// Leaves out the usual configuration, which every command names.
     private func command(_ loss: Loss, _ rehearsal: RepairChoice.Rehearsal = .nothingToRestore) -> String {
-        choice.repair(of: loss) { rehearsal }.command
+        choice.repair(of: loss) { rehearsal }.command.replacing(" --config usual.yaml", with: "")
     }
 
     @Test(arguments: [Loss.shard, .source, .topic]) mutating func aCopyIsAlwaysRestored(loss: Loss) {
@@ -47,7 +49,7 @@ import Worker
         #expect(command(.topic) == "rfmd recount --accept-loss")
         (choice.hasErasure, choice.emitsFromFirstStart) = (true, false)
         let repair = choice.repair(of: .shard) { .nothingToRestore }
-        #expect(repair.command == "rfmd recount --accept-loss")
+        #expect(repair.command == "rfmd recount --accept-loss --config usual.yaml")
         #expect(repair.cost.hasPrefix("First set emit_from: first-start"))
         choice.hasSnapshots = true
         #expect(command(.shard) == "rfmd run --rebuild")
@@ -91,7 +93,7 @@ import Worker
     @Test mutating func theCommandFitsTheInstallation() {
         choice.commands.configPath = "/srv/my shop.yaml"
         #expect(command(.unreadRecords) == "rfmd run --rebuild --config '/srv/my shop.yaml'")
-        choice.commands = OperatorCommands(units: ["rfmd", "rfmd-deliver"])
+        choice.commands = OperatorCommands(configPath: "usual.yaml", units: ["rfmd", "rfmd-deliver"])
         #expect(
             command(.topic, whole) == "systemctl reset-failed rfmd; systemctl stop rfmd rfmd-cockpit rfmd-deliver && "
                 + "rfmd restore; systemctl start rfmd rfmd-deliver")

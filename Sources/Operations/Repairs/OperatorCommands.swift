@@ -6,14 +6,13 @@ import TextIO
 package struct OperatorCommands: Sendable {
     /// The words before the name of a command, already quoted.
     package var program = "rfmd"
-    /// Nil for the default file.
-    package var configPath: String?
+    package var configPath: String
     /// The units to start after a repair, or nil if systemd does not run this daemon.
     var units: [String]?
     /// Whether `rfmd serve` runs the services. It keeps running when its daemon refuses to.
     package var isServe = false
 
-    package init(program: String = "rfmd", configPath: String? = nil, units: [String]? = nil, isServe: Bool = false) {
+    package init(program: String = "rfmd", configPath: String, units: [String]? = nil, isServe: Bool = false) {
         self.program = program
         self.configPath = configPath
         self.units = units
@@ -30,7 +29,7 @@ package struct OperatorCommands: Sendable {
     var precondition: String { isServe && units == nil ? "First stop 'rfmd serve'. " : "" }
 
     package func rfmd(_ words: [String]) -> String {
-        "\(program) \(ShellText.line(words + (configPath.map { ["--config", $0] } ?? [])))"
+        "\(program) \(ShellText.line(words + ["--config", configPath]))"
     }
 
     /// Joins `steps` so that the first failure ends them. Under systemd, it stops the services, and starts them
