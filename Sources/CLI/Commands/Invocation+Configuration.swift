@@ -44,12 +44,6 @@ extension Invocation {
         return try Configuration.load(configPath, usesTopics: usesTopics)
     }
 
-    /// Loads the configuration. If it is missing or invalid, prints the reason and returns nil.
-    func loadedConfiguration(usesTopics: Bool = true, secrets: SecretReading = .all) -> Configuration? {
-        do { try requireConfigurationFile() } catch { return nil }
-        return loadConfiguration(configPath, usesTopics: usesTopics, secrets: secrets)
-    }
-
     /// Adds the running group's edits to `file`, unless the command works on --state. Commands that ask the cockpit
     /// need no access to Kafka, so a failure is only a warning.
     func addingEdits(to file: Configuration) -> Configuration {

@@ -41,7 +41,8 @@ struct ValidateCommand {
         }
         // Only --topic and --connect depend on the brokers, so only then must all secrets be readable.
         let secrets: SecretReading = topic == nil && !invocation.flags.contains("connect") ? .available : .all
-        guard let configuration = invocation.loadedConfiguration(usesTopics: sample == nil, secrets: secrets) else {
+        try invocation.requireConfigurationFile()
+        guard let configuration = loadConfiguration(path, usesTopics: sample == nil, secrets: secrets) else {
             if (try? Configuration.load(path, usesTopics: false))?.settings.address.isEmpty == true {
                 printError(
                     "\(path) is sufficient for the commands that work on files: explore, replay, fit, backtest, suggest, "
