@@ -258,3 +258,29 @@ import Testing
         #expect(documented == Dictionary(uniqueKeysWithValues: Mutation.allCases.map { ($0.rawValue, $0.seedBudget) }))
     }
 }
+
+extension Mutation {
+    /// The mutation must be detected within this many seeds, starting from seed 1.
+    fileprivate var seedBudget: Int {
+        switch self {
+        case .commitBeforeFlush, .deadLetterLost, .offsetTooSmall, .offsetTooLarge, .committedAgain, .clockNotJournaled,
+            .trimmedTooFar, .endOffsetStampedLate, .recordLost, .uncommittedRead, .recordTwice, .clockJumpTrusted,
+            .versionNotWritten, .inDoubtCommitTrusted, .eventsSwapped, .wrongPartition, .watermarkTooEarly,
+            .sourceOffsetsLate, .watermarkIgnored, .hiddenEventsSkipped, .recordCutShort, .followerReadsUncommitted,
+            .queryMovesClock, .profileLost:
+            10
+        case .fileNotSynced, .folderNotSynced, .firedAgain, .watermarkReadLate, .newestFitOverlooked, .fitsNotWatched,
+            .partitionCountsStale, .revisionOverlooked, .entriesNotWritten:
+            25
+        case .abortedSnapshot, .laterGeneration, .journalReadTooShort, .hangingTransactionIgnored, .offsetsOmitted: 60
+        case .everyJoinLast, .eventsHeldBack, .eventsDropped, .joinDropped, .aliasNotErased, .erasedListNotStored: 15
+        case .stateAfterErasure, .sendersRateIndex, .suspendDropped, .suspensionTimedOut: 30
+        case .stateRelayedAgain, .stateLostInRebuild, .removalNotPreserved: 40
+        case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
+            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
+            100
+        case .digestNotCompared, .staleKeysUnread, .announcementsForgotten, .recountSkipsRecord: 100
+        case .unstableOffsets, .trimmedByFormerOwner: 200
+        }
+    }
+}

@@ -2,7 +2,6 @@
 import Glibc
 import Synchronization
 import Threads
-import Worker
 
 package final class FeedThread: Sendable {
     private let isStopping = Atomic(false)

@@ -5,7 +5,6 @@
 // source records and repartitions them by customer. A fit is a trained churn model plus population statistics.
 import Codec
 import Config
-import Daemon
 import Folders
 import Intake
 import Model

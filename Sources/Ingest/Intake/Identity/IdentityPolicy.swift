@@ -1,5 +1,4 @@
 // The settings for merging and erasure (docs/identity.md and docs/erasure.md).
-import Model
 
 package struct IdentityPolicy: Equatable, Sendable {
     /// The maximum number of ids that can be merged into one customer, including the id that remains.

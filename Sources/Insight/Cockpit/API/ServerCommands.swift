@@ -1,5 +1,4 @@
 // The commands that the page suggests under `rfmd serve`. Without them, it names the units of the separate services.
-import Codec
 import Reporting
 
 package struct ServerCommands: Sendable {

@@ -4,7 +4,6 @@ import CSodium
 import Model
 import Synchronization
 import Threads
-import Worker
 
 package final class UserStore: CredentialStore, Sendable {
     private struct User {

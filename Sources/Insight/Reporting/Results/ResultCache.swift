@@ -1,7 +1,6 @@
 // Caches query results for a few minutes, so that all pages of a list come from the same result.
 import Synchronization
 import Threads
-import Worker
 
 package final class ResultCache<Value: Sendable>: Sendable {
     private struct Entry {

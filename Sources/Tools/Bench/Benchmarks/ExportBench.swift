@@ -5,7 +5,6 @@ import HTTPServer
 import Model
 import Synchronization
 import Threads
-import Worker
 
 enum ExportBench {
     static func measure(customers: Int, events: Int) throws(TextFailure) -> [BenchMeasurement] {

@@ -6,7 +6,6 @@ import Model
 import SnapshotStore
 import Synchronization
 import Threads
-import Worker
 
 /// This class is `Sendable` because only the owner starts and stops the child process.
 final class CockpitQueryLoad: @unchecked Sendable {

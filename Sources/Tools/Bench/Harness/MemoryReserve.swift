@@ -2,7 +2,6 @@
 import CMemory
 import Synchronization
 import Threads
-import Worker
 
 /// Keeps the host's page allocation time out of a measurement.
 ///

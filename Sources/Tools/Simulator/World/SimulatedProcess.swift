@@ -3,7 +3,6 @@ import Codec
 import Model
 import Rules
 import SnapshotStore
-import Synchronization
 import Threads
 import Worker
 
