@@ -33,7 +33,7 @@ package struct UploadStore: Sendable {
             id TEXT UNIQUE, at INTEGER, author TEXT, files BLOB, sent INTEGER, new INTEGER, changed INTEGER,
             known INTEGER, doubts_amount INTEGER, layout TEXT, answers BLOB)
         """
-    package let path: String
+    private let path: String
 
     package init(in folder: String) { path = "\(folder)/uploads.db" }
 

@@ -83,10 +83,7 @@ final class AlertPublisher: Sendable {
             let source = try progress.source ?? fetchSource()
             progress.source = source
             func decide(_ readings: AlertReadings) throws -> AlertDecision {
-                let decision = AlertDecision(
-                    open: try store.openAlerts(), readings, source: source, now: TrustedClock.systemClocks().real)
-                if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
-                return decision
+                try save(in: store) { AlertDecision(open: $0, readings, source: source, now: $1) }
             }
             _ = try decide(cockpit.sourceReadings())
             try decideProblems(&progress, store, source: source)
@@ -126,10 +123,15 @@ final class AlertPublisher: Sendable {
         if let look = progress.look, now - look.at < AlertPublisher.healthInterval { return }
         let health = cockpit.health()
         guard let earlier = exchange(&progress.look, with: (health, now))?.health else { return }
-        let decision = AlertDecision(
-            open: try store.openAlerts(), health, earlier: earlier, source: source,
-            now: TrustedClock.systemClocks().real)
+        _ = try save(in: store) { AlertDecision(open: $0, health, earlier: earlier, source: source, now: $1) }
+    }
+
+    private func save(in store: AlertStore, _ decide: (_ open: [OpenAlert], _ now: Int64) -> AlertDecision) throws
+        -> AlertDecision
+    {
+        let decision = decide(try store.openAlerts(), TrustedClock.systemClocks().real)
         if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
+        return decision
     }
 
     private func fetchSource() throws(TransportFailure) -> String {
