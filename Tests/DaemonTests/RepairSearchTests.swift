@@ -27,7 +27,8 @@ import Worker
             return Repair(command: name, cost: "two\nlines")
         }
         func start(_ loss: Loss, isStopped: Bool = false) -> String {
-            let command = search.repair(of: loss, reasons: ["lost"]) { usleep(1_000) == 0 && !isStopped }.command
+            let repair = search.repair(of: loss, reasons: ["lost"]) { usleep(1_000) == 0 && !isStopped }
+            let command = repair?.command ?? "none"
             let note = RefusalNote(configuration.settings).text ?? ""
             #expect(note.hasPrefix("rfmd stopped at") && note.contains("\n  \(command)\n"), "\(note)")
             return command

@@ -3,7 +3,9 @@
 import base64
 import hmac
 import json
+import pathlib
 import re
+import shutil
 import tempfile
 
 from damage import PAGE, close_shop
@@ -11,7 +13,7 @@ from host import query_log
 from ledger import Destination
 from preload import build_library
 from processes import request
-from served_shop import TOKEN, Shop, expect, expect_words
+from served_shop import TOKEN, WELCOME, Shop, expect, expect_words
 from silence import cockpit, problems
 
 
@@ -74,13 +76,19 @@ def test_a_backup_disk_that_is_no_longer_mounted(shop: Shop) -> None:
     await_health(shop, None)
 
 
-def test_a_share_that_hangs_stops_nothing_else(shop: Shop) -> None:
-    close_shop(shop)
+def hang_share(shop: Shop) -> pathlib.Path:
+    """From the next start, the backup folder hangs until the returned file is deleted."""
     outage = shop.folder / "outage"
     outage.touch()
     shop.use_clock()
     shop.environment["LD_PRELOAD"] += " " + build_library("Tests/Serve/share.c", shop.folder)
     shop.environment |= {"SHARE_PATH": shop.settings["backup"]["folder"], "SHARE_OUTAGE": str(outage)}
+    return outage
+
+
+def test_a_share_that_hangs_stops_nothing_else(shop: Shop) -> None:
+    close_shop(shop)
+    outage = hang_share(shop)
     shop.start(cockpit=shop.settings["cockpit"] | {"editing": True})
     shop.fast_forward("the other nightly job", lambda: "job=fit" in shop.log)
     shop.rfmd("reload")
@@ -90,6 +98,39 @@ def test_a_share_that_hangs_stops_nothing_else(shop: Shop) -> None:
     expect(shop.readiness()[0], 200)
     outage.unlink()
     shop.wait_for("the end of the problem", lambda: "does not respond" not in shop.rfmd("status"))
+
+
+def test_a_start_from_the_journal_needs_no_share(shop: Shop) -> None:
+    shop.start(backup={"folder": str(shop.folder / "backups")})
+    shop.check()
+    shop.kill()
+    shutil.rmtree(shop.data / "snapshots")
+    hang_share(shop)
+    shop.start()
+    shop.check_totals()
+
+
+def refuse_until_the_share_responds(shop: Shop, reason: str) -> None:
+    outage = hang_share(shop)
+    shop.launch()
+    shop.await_log(WELCOME)
+    expect_words(shop.log, "The daemon is not running", reason, "backup.folder, which does not respond")
+    assert "repair=" not in shop.log
+    outage.unlink()
+    shop.wait_for("the repair", lambda: re.search("repair=.* restore", shop.log))
+
+
+def test_a_lost_shop_does_not_start_empty_while_its_share_hangs(shop: Shop) -> None:
+    close_shop(shop)
+    shutil.rmtree(shop.data)
+    refuse_until_the_share_responds(shop, "no journal and no snapshot")
+
+
+def test_a_lost_log_is_reported_while_the_share_hangs(shop: Shop) -> None:
+    close_shop(shop)
+    for file in shop.data.glob("log.db*"):
+        file.unlink()
+    refuse_until_the_share_responds(shop, "the log is lost")
 
 
 def test_a_disk_that_is_nearly_full(shop: Shop) -> None:

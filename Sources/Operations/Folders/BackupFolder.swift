@@ -23,6 +23,10 @@ package struct BackupFolder: Sendable {
     var otherDisk: NoteFile { note("backup-disk") }
     private let snapshots: String
 
+    /// Ends the reason of a daemon that cannot decide without the backups.
+    package static let silence =
+        "rfmd needs backup.folder, which does not respond: check its disk, or the server that shares it"
+
     private static let day = CivilTime.millisecondsPerDay
 
     package init(_ settings: Settings) {
@@ -79,10 +83,11 @@ package struct BackupFolder: Sendable {
     /// When the newest complete backup was made, in ms.
     package var newestTime: Int64? { files.first { $0.kind.isEmpty }?.time }
 
-    /// The newest backup, if there is no snapshot and no recount has followed it.
-    package var onlyState: String? {
-        if SnapshotFolders.hasSnapshots(in: snapshots) { return nil }
-        return files.first { $0.kind.isEmpty && $0.time > Self.modified(recountMarker.path) ?? .min }?.path
+    /// Whether a folder is configured, and there is no snapshot. This does not touch the folder.
+    package var mayHoldOnlyState: Bool { path != nil && !SnapshotFolders.hasSnapshots(in: snapshots) }
+
+    package var hasBackupSinceRecount: Bool {
+        files.contains { $0.kind.isEmpty && $0.time > Self.modified(recountMarker.path) ?? .min }
     }
 
     /// Names the last recount, if the backup's state is from before it.

@@ -52,6 +52,7 @@ package final class BackupWatch: Sendable {
     }
 
     package func status(now: Int64 = TrustedClock.systemClocks().real) -> Status {
+        if folder.path == nil { return Status(isScheduled: false, findings: look(), problems: []) }
         let since = startLooking()
         while state.withLock(\.lookingSince) == since && TrustedClock.monotonic() - since < Self.patience {
             usleep(500)
@@ -59,7 +60,7 @@ package final class BackupWatch: Sendable {
         let (findings, lookingSince) = state.withLock { $0 }
         let isSilent = lookingSince == since && TrustedClock.monotonic() - since >= Self.maxSilence
         let problem = problem(findings, isSilent: isSilent, now: now)
-        return Status(isScheduled: folder.path != nil, findings: findings, problems: problem.map { [$0] } ?? [])
+        return Status(isScheduled: true, findings: findings, problems: problem.map { [$0] } ?? [])
     }
 
     /// Starts a look unless one is under way, and returns when it began.
@@ -69,14 +70,18 @@ package final class BackupWatch: Sendable {
             let now = TrustedClock.monotonic()
             state.lookingSince = now
             SystemThread.detached("backup-watch") { [self] in
-                let newest = folder.newestTime
-                let findings = Findings(
-                    newestInFolder: newest, lastSuccess: [newest, folder.timeElsewhere].compactMap(\.self).max(),
-                    failure: folder.failure.text, isUnmounted: isUnmounted())
+                let findings = look()
                 self.state.withLock { $0 = (findings, nil) }
             }
             return now
         }
+    }
+
+    private func look() -> Findings {
+        let newest = folder.newestTime
+        return Findings(
+            newestInFolder: newest, lastSuccess: [newest, folder.timeElsewhere].compactMap(\.self).max(),
+            failure: folder.failure.text, isUnmounted: isUnmounted())
     }
 
     /// Each of these problems would cause the ones after it, so only the first is reported.

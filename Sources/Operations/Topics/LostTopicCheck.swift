@@ -3,6 +3,7 @@
 import Config
 import Folders
 import Intake
+import Threads
 import Worker
 
 package struct LostTopicCheck: Sendable {
@@ -43,7 +44,10 @@ package struct LostTopicCheck: Sendable {
             }
             return true
         }
-        func hasJournal() throws(TransportFailure) -> Bool { try client.hasJournal(outputs) }
+        func hasJournal() throws(TransportFailure) -> Bool {
+            if try isEmpty(outputs.journal) { return false }
+            return try client.hasJournal(outputs)
+        }
         if SnapshotFolders(configuration.settings).current != nil, try isEmpty(outputs.versions),
             try !hasJournal()
         {
@@ -52,7 +56,8 @@ package struct LostTopicCheck: Sendable {
             return "there is no journal, but snapshots: \(client.address) has no record in '\(outputs.journal)' or "
                 + "'\(outputs.versions)', \(cause)"
         }
-        if BackupFolder(configuration.settings).onlyState != nil, try !hasJournal() {
+        let backups = BackupFolder(configuration.settings)
+        if backups.mayHoldOnlyState, try !hasJournal(), try hasBackup(in: backups) {
             return "there is no journal and no snapshot, but a backup"
                 + ", so the data in \(client.address) is lost, unless \(client.terms.addressKey) is wrong"
         }
@@ -62,6 +67,13 @@ package struct LostTopicCheck: Sendable {
                 + "read its sources a second time"
         }
         return nil
+    }
+
+    /// Throws if the folder does not respond, because a shop that has lost its data must not start empty.
+    private func hasBackup(in folder: BackupFolder) throws(TransportFailure) -> Bool {
+        let found = SystemThread.withTimeout("loss-check") { folder.hasBackupSinceRecount }
+        if let found { return found }
+        throw .fatal("there is no journal and no snapshot. To tell a new shop from a lost one, \(BackupFolder.silence)")
     }
 }
 

@@ -121,7 +121,10 @@ package final class DaemonProcess {
         let gravest = refusals.compactMap(\.loss).max()
         let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
         let reasons = ordered.map(\.reason)
-        let repair = gravest.map { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
+        let repair = gravest.flatMap { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
+        if gravest != nil && repair == nil {
+            return fail(reasons.map { DaemonRefusal("\($0). To name the repair, \(BackupFolder.silence)") })
+        }
         // `rfmd status` would show the note of a second daemon next to the status of the first.
         if repair == nil && !isSecondDaemon { note.write(reasons, nil) }
         for (index, refusal) in ordered.enumerated() {

@@ -14,24 +14,21 @@ package struct RepairSearch: Sendable {
     let configuration: Configuration
     let find: Finder
 
-    /// Searches on another thread. `wait` is called meanwhile, and returns false to give up.
-    func repair(of loss: Loss, reasons: [String], wait: () -> Bool) -> Repair {
-        let (note, situation) = (RefusalNote(configuration.settings), situation(loss))
+    /// Searches on another thread. `wait` is called meanwhile, and returns false to give up. Returns nil if the backup
+    /// folder does not respond, because a repair that ignores the backups could lose what they hold.
+    func repair(of loss: Loss, reasons: [String], wait: () -> Bool) -> Repair? {
+        let firstLook = SystemThread.withTimeout("repair") { (self.situation(loss), self.find(loss, false)) }
+        guard let (situation, unchecked) = firstLook else { return nil }
+        let note = RefusalNote(configuration.settings)
         // systemd starts a failed daemon again at once, and would otherwise repeat a long search for ever.
         if let known = note.repair(for: situation) {
             note.write(reasons, known, for: situation)
             return known
         }
-        let unchecked = find(loss, false)
         note.write(reasons, unchecked)
-        let result = Mailbox<Repair>()
-        SystemThread.detached("repair") { [find] in result.put(find(loss, true)) }
-        while wait() {
-            guard let repair = result.take() else { continue }
-            note.write(reasons, repair, for: situation)
-            return repair
-        }
-        return unchecked
+        let checked = SystemThread.abandonable("repair", wait: wait) { [find] in find(loss, true) }
+        if let checked { note.write(reasons, checked, for: situation) }
+        return checked ?? unchecked
     }
 
     /// A digest of what the operator may change between two starts to get another answer.

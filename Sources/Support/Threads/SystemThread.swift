@@ -22,6 +22,30 @@ package struct SystemThread: Sendable {
         pthread_detach(SystemThread(name, body).handle)
     }
 
+    /// Runs a call that may never return on a new thread. `wait` should pause for a moment. Once it returns false, the
+    /// thread is abandoned, and the result is nil.
+    package static func abandonable<Value: Sendable>(
+        _ name: String, wait: () -> Bool, _ body: @escaping @Sendable () -> Value
+    ) -> Value? {
+        let result = Mailbox<Value>()
+        detached(name) { result.put(body()) }
+        while wait() {
+            if let value = result.take() { return value }
+        }
+        return nil
+    }
+
+    /// Abandons the call after ten seconds, which is too short for its caller to count as stalled.
+    package static func withTimeout<Value: Sendable>(_ name: String, _ body: @escaping @Sendable () -> Value) -> Value?
+    {
+        let deadline = TrustedClock.monotonic() + 10_000
+        func wait() -> Bool {
+            usleep(1_000)
+            return TrustedClock.monotonic() < deadline
+        }
+        return abandonable(name, wait: wait, body)
+    }
+
     /// Lowers the calling thread's priority, so that it gets about a tenth of a CPU when it competes with a normal
     /// thread. On Linux, each thread has its own nice value.
     package static func lowerPriority() { setpriority(__priority_which_t(PRIO_PROCESS.rawValue), 0, 10) }
