@@ -1,5 +1,6 @@
 """Everything under `rfmd serve` runs with the configuration that it has accepted, whatever the file says meanwhile."""
 
+import datetime
 import json
 import signal
 import socket
@@ -85,6 +86,25 @@ def test_a_service_starts_again_with_the_accepted_configuration(shop: Shop) -> N
         shop.configure(receive=shop.settings["receive"] | {"routes": [shop.route | {"path": "/draft"}]})
     await_retry(shop)
     expect((shop.post({}, "/draft"), shop.send()), (404, 200))
+
+
+def test_the_report_follows_a_reload(shop: Shop) -> None:
+    def named(name: str) -> dict:
+        return {"deliver": shop.settings["deliver"] | {"cockpit_url": f"https://{name}.example"},
+                "cockpit": shop.settings["cockpit"] | {"report": {"shop": f"The {name} shop"}}}
+
+    def report() -> str:
+        return request(shop.data / "cockpit.socket", "/v1/report")[1]
+
+    shop.start(**named("old"))
+    for age in range(120, 0, -3):
+        day = datetime.date.today() - datetime.timedelta(days=age)
+        order = {"type": "purchase", "event_id": str(age), "customer_id": f"c{age % 17}", "amount": str(age)}
+        expect(shop.post(order | {"occurred_at": f"{day}T10:00:00Z"}), 200)
+    shop.wait_for("a report with links", lambda: "https://old.example" in report())
+    shop.configure(**named("new"))
+    shop.rfmd("reload")
+    expect([words for words in ("https://new.example", "The new shop") if words not in report()], [])
 
 
 def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:

@@ -100,7 +100,7 @@ package final class Cockpit: Sendable {
     }
 
     let shards: FollowedShards
-    let options: Options
+    private let currentOptions: Mutex<Options>
     let sentCampaignCache = Mutex(SentCampaigns())
     let fitter: Fitter
     let profiles: ProfileLookup
@@ -121,7 +121,8 @@ package final class Cockpit: Sendable {
         campaignRecorder: CampaignRecorder? = nil
     ) {
         self.campaignRecorder = campaignRecorder
-        (self.shards, self.options, self.followUpStore) = (shards, options, followUpStore)
+        (self.shards, self.followUpStore) = (shards, followUpStore)
+        currentOptions = Mutex(options)
         fitter = Fitter(shards, horizon: options.fitHorizon, fitsOnDemand: options.fitsOnDemand, now: options.now)
         profiles = ProfileLookup(shards)
         reconstructor = Reconstructor(shards)
@@ -131,6 +132,14 @@ package final class Cockpit: Sendable {
             historyHolder.history.withLock { $0 }?.save(aggregates, of: AllShards(shards))
         }
         self.historyHolder = historyHolder
+    }
+
+    var options: Options { currentOptions.withLock { $0 } }
+
+    /// Changes the options for the requests that follow.
+    package func reconfigure(_ change: @Sendable (inout Options) -> Void) {
+        currentOptions.withLock { change(&$0) }
+        fitter.setHorizon(options.fitHorizon)
     }
 
     /// Handles a request from this process, without requiring a login session.

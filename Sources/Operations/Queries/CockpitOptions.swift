@@ -17,11 +17,16 @@ extension Cockpit.Options {
                 return .success(try client.endOffsets(of: configuration.outputs, ladders))
             } catch { return .failure(.init(text: error.text)) }
         }
+        describesCluster = configuration.settings.terms.describesCluster
+        apply(configuration)
+    }
+
+    /// Sets the options whose keys need no restart (`ReloadRule.table`). A start and a reload both call this.
+    package mutating func apply(_ configuration: Configuration) {
         fitHorizon = configuration.fitHorizon
         identity = configuration.identity
-        describesCluster = configuration.settings.terms.describesCluster
         playbookLabels = configuration.playbookLabels
-        shopName = settings.report.shop
+        shopName = configuration.settings.cockpit.report.shop
         publicURL = configuration.settings.deliver.cockpitURL?.value
     }
 

@@ -148,6 +148,7 @@ package final class CockpitService {
 
     func apply(_ configuration: Configuration) {
         startAlerts(configuration)
+        cockpit.reconfigure { $0.apply(configuration) }
         sources.apply(configuration)
         monitor.apply(configuration.settings)
         uploads?.accepted.withLock { $0 = configuration.settings.files }

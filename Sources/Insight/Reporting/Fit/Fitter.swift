@@ -20,7 +20,7 @@ package final class Fitter: Sendable {
 
     package let shards: AllShards
     /// The configured horizon in days, or nil to choose one for each fit.
-    private let horizon: Int64?
+    private let horizon: Mutex<Int64?>
     /// Whether the first query that needs a fit waits for it.
     private let fitsOnDemand: Bool
     private let now: @Sendable () -> Int64
@@ -32,8 +32,11 @@ package final class Fitter: Sendable {
     private static let minPause: Int64 = 5_000
 
     package init(_ shards: FollowedShards, horizon: Int64?, fitsOnDemand: Bool, now: @escaping @Sendable () -> Int64) {
-        (self.shards, self.horizon, self.fitsOnDemand, self.now) = (AllShards(shards), horizon, fitsOnDemand, now)
+        (self.shards, self.fitsOnDemand, self.now) = (AllShards(shards), fitsOnDemand, now)
+        self.horizon = Mutex(horizon)
     }
+
+    package func setHorizon(_ days: Int64?) { horizon.withLock { $0 = days } }
 
     /// Makes a new fit for `rules` that also covers `others`. If `horizon` is nil, the configured horizon is used.
     package func fit(
@@ -42,7 +45,7 @@ package final class Fitter: Sendable {
         try fitLock.withLock { _ throws(Problem) in
             try Fit(
                 shards, rules: rules.rules, covering: others, currency: rules.version.money.currency,
-                horizon: horizon ?? self.horizon)
+                horizon: horizon ?? self.horizon.withLock { $0 })
         }
     }
 
