@@ -107,14 +107,15 @@ def test_the_report_follows_a_reload(shop: Shop) -> None:
     expect([words for words in ("https://new.example", "The new shop") if words not in report()], [])
 
 
-def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
-    def send_campaign_to(destination: str) -> None:
-        definition = {"trigger": {"ladder": "tier", "to": "first"}, "wait": "2d", "to": destination}
-        publish(shop, changes=[{"kind": "playbook", "name": "welcome", "definition": definition}])
-        await_rules(shop)
+def send_campaign_to(shop: Shop, destination: str) -> None:
+    definition = {"trigger": {"ladder": "tier", "to": "first"}, "wait": "2d", "to": destination}
+    publish(shop, changes=[{"kind": "playbook", "name": "welcome", "definition": definition}])
+    await_rules(shop)
 
+
+def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
     start_with_editing(shop)
-    send_campaign_to("crm")
+    send_campaign_to(shop, "crm")
     old, new = (shop.destination(name, shop.crm) for name in ("crm", "sales"))
     shop.configure(destinations=[new])
     expect_words(shop.rfmd("reload", status=1), "would end the playbook 'welcome'", "'crm'")
@@ -122,10 +123,37 @@ def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
     # These are the steps of the manual.
     shop.configure(destinations=[old, new])
     shop.rfmd("reload")
-    send_campaign_to("sales")
+    send_campaign_to(shop, "sales")
     shop.configure(destinations=[new])
     shop.rfmd("reload")
     assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")
+
+
+def test_a_start_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
+    start_with_editing(shop)
+    send_campaign_to(shop, "crm")
+    shop.stop()
+    old, new = (shop.destination(name, shop.crm) for name in ("crm", "sales"))
+    shop.configure(destinations=[new])
+    start_without(shop, "daemon", "would end the playbook")
+    expect_words(shop.rfmd("validate", status=1), "would end the playbook 'welcome'")
+    shop.configure(destinations=[old, new])
+    shop.rfmd("reload")
+    shop.await_ready()
+    await_rules(shop)
+    assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")
+
+
+def test_a_campaign_that_no_longer_runs_stops_no_start(shop: Shop) -> None:
+    start_with_editing(shop)
+    send_campaign_to(shop, "crm")
+    publish(shop, changes=[{"kind": "pause", "name": "welcome", "definition": {}}])
+    await_rules(shop)
+    # At the second start, the campaign has already been left out.
+    for _ in range(2):
+        shop.stop()
+        shop.start(destinations=[shop.destination("sales", shop.crm)])
+        shop.await_log("code=edit_unusable")
 
 
 def test_no_destination_is_removed_while_the_daemon_is_down(shop: Shop) -> None:

@@ -110,7 +110,14 @@ def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
 
 
 def discard_left_out(shop: ManagedShop, users: list[Manager]) -> None:
-    """The win-back loses its destination. A reload refuses that, but a start does not."""
+    """The win-back loses its destination. A reload refuses that, but a start accepts it for paused campaigns."""
+    edits = json.loads(shop.cockpit("/v1/edits"))
+    pauses = [{"kind": "pause", "name": each["name"], "definition": {}}
+              for each in edits["objects"] if each["kind"] == "playbook"]
+    draft = {"revision": edits["revision"], "confirm": True, "changes": pauses}
+    status, text = request(shop.folder / "socket", "/v1/edits", json.dumps(draft).encode())
+    assert status == 200, text
+    shop.agreed_rules()
     shop.change_file('"name": "erp"', '"name": "crm"', needs_restart=True)
     shop.wait_for("an edit that is left out", lambda: "unusable" in shop.cockpit("/v1/edits"))
     for user, view in zip(users, ["rules", "campaigns"], strict=True):

@@ -87,8 +87,12 @@ extension Configuration {
     /// That would withdraw its waiting actions, which no later correction brings back.
     package func droppedCampaigns(after running: Configuration, _ published: PublishedState) -> [String] {
         let before = running.edited(by: published).states
-        return edited(by: published).states.compactMap { object, state in
-            guard object.kind == .playbook, before[object] == .inForce, case .unusable(let problem) = state else {
+        return droppedCampaigns(published) { before[$0] == .inForce }
+    }
+
+    package func droppedCampaigns(_ published: PublishedState, isRunning: (Edit.Object) -> Bool) -> [String] {
+        edited(by: published).states.compactMap { object, state in
+            guard object.kind == .playbook, isRunning(object), case .unusable(let problem) = state else {
                 return nil
             }
             return

@@ -201,6 +201,8 @@ package final class DaemonProcess {
         }
         preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
         preparation.checkEdits = { [configuration, logger] () throws(TransportFailure) in
+            guard configuration.settings.cockpit.allowsEditing else { return nil }
+            if let reason = try CommittedRules(comparedTo: configuration, client).droppedCampaigns { return reason }
             guard LoadedFile(comparedTo: configuration).mayBringBackEdits else { return nil }
             var published = PublishedState(group: client.group)
             try published.read(configuration.outputs.versions, client.reader("edits"))

@@ -125,10 +125,9 @@ struct ValidateCommand {
             for warning in warnings { printError("\(path): warning: \(warning)\n") }
             do {
                 let published = try VersionsTopic.read(configuration)
-                if !allowsEditing, let reason = published.edits.problemWithoutEditing { return refuse(reason) }
-                if allowsEditing, let reason = OverrideChanges(published.edits, under: configuration).refusal {
-                    return refuse(reason)
-                }
+                let client = configuration.brokers(instance: "validate")
+                let committed = try client.ask(CommittedRules(comparedTo: configuration, client))
+                if let reason = committed.problemWithEdits { return refuse(reason) }
                 let lines = EditsCommand.list(published, configuration)
                 let hasFit = published.fits.inForce(for: configuration.compiled) != nil
                 return (lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n", hasFit)

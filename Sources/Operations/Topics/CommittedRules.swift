@@ -1,0 +1,62 @@
+// Checks a file against the rules that the daemon has committed last. This needs no running daemon, and writes nothing.
+import Codec
+import Config
+import Model
+import Offline
+import Rules
+import Settings
+import Worker
+
+package struct CommittedRules {
+    private let file: Configuration
+    private var published: PublishedState
+    /// The last rules of each shard that has customers.
+    private var versions: [Version] = []
+
+    package init(comparedTo file: Configuration, _ client: any Brokers) throws(TransportFailure) {
+        self.file = file
+        published = PublishedState(group: client.group)
+        let existing = try client.topics()
+        if existing[file.outputs.versions] == nil { return }
+        // A crash may have left a transaction open, which only the next worker ends.
+        let reader = try client.reader("rules-check", endsAtLastStableOffset: true)
+        defer { reader.close() }
+        do throws(TransportFailure) { try read(existing.partitions(of: file.outputs.journal), reader) } catch {
+            // A topic that was created a moment ago may be unknown to its leader.
+            if case .missing(let text) = error { throw .retriable(text) }
+            throw error
+        }
+    }
+
+    private mutating func read(_ journals: [TopicPartition], _ reader: any TopicReader) throws(TransportFailure) {
+        var keys: Set<VersionsRecord.Key> = []
+        for journal in journals {
+            // A shard's clock starts with its first customer.
+            if let last = try reader.lastRecord(ofJournal: journal), last.clock != nil {
+                keys.insert(.rules(last.version))
+            }
+        }
+        let (topic, group) = (file.outputs.versions, file.settings.kafka.group)
+        try reader.readVersions(
+            topic, group: group,
+            body: { record in
+                published.add(record)
+                if keys.remove(record.key) != nil, let version = record.version { versions.append(version) }
+            })
+    }
+
+    /// Why the file must not end the cockpit's campaigns, or nil. One that is paused or already left out has no waiting
+    /// actions, and is not in the committed rules.
+    package var droppedCampaigns: String? {
+        let kept = file.edited(by: published).configuration.version.playbooks.map(\.name)
+        let ended = Set(versions.flatMap(\.playbooks).map(\.name)).subtracting(kept)
+        let reasons = file.droppedCampaigns(published) { ended.contains($0.name) }
+        return reasons.isEmpty ? nil : reasons.joined(separator: "; ")
+    }
+
+    /// Why a start would refuse what the file does to the cockpit's edits, or nil.
+    package var problemWithEdits: String? {
+        guard file.settings.cockpit.allowsEditing else { return published.edits.problemWithoutEditing }
+        return OverrideChanges(published.edits, under: file).refusal ?? droppedCampaigns
+    }
+}
