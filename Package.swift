@@ -245,7 +245,7 @@ let package = Package(
             "Services/Supervisor",
             [
                 "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
-                "Reporting", "Cockpit", "Settings", "Config", "Folders", "Hosting", "Receiver", "Daemon",
+                "Reporting", "Cockpit", "Settings", "Config", "Folders", "Topics", "Hosting", "Receiver", "Daemon",
                 "SenderService", "CockpitService",
             ]),
 

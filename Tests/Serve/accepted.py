@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from inboxes import ask
 from processes import request
-from served_shop import WELCOME, Shop, expect, expect_words
+from served_shop import Shop, expect, expect_words
 from supervision import await_retry, start_without
 from undo import await_rules, publish
 from uploader import Uploader, start_with_uploads
@@ -156,12 +156,20 @@ def test_a_campaign_that_no_longer_runs_stops_no_start(shop: Shop) -> None:
         shop.await_log("code=edit_unusable")
 
 
-def test_no_destination_is_removed_while_the_daemon_is_down(shop: Shop) -> None:
-    shop.settings["cockpit"] |= {"editing": True}
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        shop.configure(http={"listen": f"127.0.0.1:{taken.getsockname()[1]}"})
-        shop.launch()
-        shop.await_log(WELCOME)
-        shop.configure(destinations=[shop.destination("sales", shop.crm)])
-        expect_words(shop.rfmd("reload", status=1), "a campaign may need the destination 'crm'")
+def test_a_reload_is_checked_against_the_state_while_the_daemon_is_down(shop: Shop) -> None:
+    start_with_editing(shop)
+    send_campaign_to(shop, "crm")
+    shop.stop()
+    good = shop.settings | {"receive": shop.settings["receive"] | {"routes": [shop.route | {"path": "/new"}]}}
+    shop.configure(money={"currency": "USD"})
+    start_without(shop, "daemon", "currency")
+    slips = [("from EUR to GBP", {"money": {"currency": "GBP"}}),
+             ("would end the playbook 'welcome'", {"destinations": [shop.destination("sales", shop.crm)]})]
+    for reason, slip in slips:
+        shop.write(good | slip)
+        expect_words(shop.rfmd("reload", status=1), "the previous one stays active", reason)
+        expect(shop.post({}, "/new"), 404)
+    shop.write(good)
+    shop.rfmd("reload")
+    shop.await_ready()
+    expect(shop.post({}), 404)

@@ -7,7 +7,7 @@ import Rules
 import Settings
 import Worker
 
-package struct CommittedRules {
+package struct CommittedRules: Sendable {
     private let file: Configuration
     private var published: PublishedState
     /// The last rules of each shard that has customers.
@@ -58,5 +58,18 @@ package struct CommittedRules {
     package var problemWithEdits: String? {
         guard file.settings.cockpit.allowsEditing else { return published.edits.problemWithoutEditing }
         return OverrideChanges(published.edits, under: file).refusal ?? droppedCampaigns
+    }
+
+    /// Why a start would refuse the file's rules or edits, or nil.
+    package var problem: String? {
+        let next = LiveConfiguration(file).edited(by: published).compiled
+        for version in versions {
+            guard let rules = try? version.ruleset() else { continue }
+            let reason =
+                VersionCompatibility.problem(of: next, after: (version, rules))
+                ?? published.problem(of: next, after: version.fit)
+            if let reason { return reason }
+        }
+        return problemWithEdits
     }
 }

@@ -1,7 +1,8 @@
 // Holds the one configuration that everything under `rfmd serve` runs with, and replaces it on a reload.
 //
 // A reload reads the file once, and checks it for the receiver, the sender and the cockpit. The daemon has the last word,
-// because only it knows the state. When it accepts the file, the others apply it. Reloads run one at a time.
+// because only it knows the state. When it accepts the file, the others apply it. While the daemon is down,
+// the file is checked against the rules that it has committed. Reloads run one at a time.
 import Config
 import Hosting
 import Model
@@ -9,6 +10,8 @@ import Settings
 import Synchronization
 import Telemetry
 import Threads
+import Topics
+import Worker
 
 /// Only the supervisor's thread uses it.
 final class AcceptedConfiguration {
@@ -88,20 +91,25 @@ final class AcceptedConfiguration {
         finish().carryOut(logger) { throw TextFailure(text: offer.objections.joined(separator: "\n")) }
     }
 
-    /// A service that has failed has no say, so that it never keeps the others from being corrected.
+    /// One of `others` that has failed has no say, so that it never keeps the rest from being corrected.
     private func objections(of others: [HostedService], to next: Configuration) -> [String] {
         do throws(SettingsProblems) {
             if services.receiver.problem == nil { _ = try next.receiveRoutes() }
             if services.sender.problem == nil { _ = try next.destinations() }
         } catch { return [error.text] }
-        // A start never refuses to end a campaign, and only a daemon that runs knows which ones there are.
-        let kept = next.settings.destinations.map(\.name.value)
-        if !services.daemon.isRunning, current.settings.cockpit.allowsEditing,
-            let gone = current.settings.destinations.map(\.name.value).first(where: { !kept.contains($0) })
-        {
-            return ["a campaign may need the destination '\(gone)': keep it until the daemon runs again"]
+        let problems = next.reloadProblems(of: others.filter(\.isRunning).map(\.name), after: current)
+        if !problems.isEmpty || services.daemon.isRunning { return problems }
+        return objectionsOfStoppedDaemon(to: next)
+    }
+
+    /// The accepted file may be the very reason why the daemon is down, so it counts only if the state cannot be read.
+    /// This blocks the supervisor, so that no daemon starts between the check and the decision.
+    private func objectionsOfStoppedDaemon(to next: Configuration) -> [String] {
+        let committed = SystemThread.withTimeout("rules-check") { () -> CommittedRules? in
+            try? CommittedRules(comparedTo: next, next.brokers(instance: next.instance))
         }
-        return next.reloadProblems(of: others.filter(\.isRunning).map(\.name), after: current)
+        if case let rules?? = committed { return rules.problem.map { [$0] } ?? [] }
+        return VersionCompatibility.problem(of: next.compiled, after: current.compiled).map { [$0] } ?? []
     }
 
     private func ask(_ service: HostedService, _ offer: ReloadRequest.Offer) {
