@@ -216,6 +216,34 @@ class Story:
         self.deliver()
         self.audit.only(*TOTALS, win_backs, problem(None))
 
+    def slip_up(self) -> None:
+        """The operator makes two mistakes, neither of which may reach a customer."""
+        site = self.site
+        site.report.begin("06:00 A rejected reload, and a failed backup")
+        accepted = site.config.read_text()
+        site.config.write_text(
+            accepted.replace(site.address("sender"), "127.0.0.1:1") + 'tags: [{ name: slip, when: "recency >= 0" }]\n')
+        status, output = site.execute("rfmd reload --config rfmd.yaml")
+        if status != 1 or "only read at start-up: deliver.listen" not in " ".join(output.split()):
+            site.report.add("commands", [f"a reload with a new deliver.listen exited with {status}: {output}"])
+        site.settle()
+        if '"slip"' in site.cockpit("/v1/names") + site.cockpit("/v1/edits"):
+            site.report.add("commands", ["a rejected reload has added its tag"])
+        site.config.write_text(accepted)
+        site.run("rfmd reload --config rfmd.yaml")
+
+        site.run("rfmd backup --config rfmd.yaml")
+        [backups] = site.folder.glob("*-backups")
+        moved = backups.rename(site.folder / "moved")
+        backups.touch()
+        site.execute("rfmd backup --scheduled --config rfmd.yaml")
+        site.wait_for("the failed backup on Overview", lambda: "backup_failed" in site.cockpit("/v1/overview"))
+        backups.unlink()
+        moved.rename(backups)
+        site.run("rfmd backup --config rfmd.yaml")
+        site.wait_for("the end of that problem", lambda: "backup_failed" not in site.cockpit("/v1/overview"))
+        self.audit.only(problem(None))
+
     def trade_later(self) -> None:
         self.site.await_actions("07:50", "08:00", "The first win-backs are due")
         self.ledger.note_win_backs(at("06:00"), EARLY)
@@ -303,6 +331,7 @@ def tell(site: WooInstallation, options: argparse.Namespace) -> None:
     story = Story(site, options)
     story.go_live()
     story.trade_early()
+    story.slip_up()
     story.trade_later()
     story.lose_woocommerce()
     story.restore()
