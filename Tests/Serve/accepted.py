@@ -97,10 +97,14 @@ def test_the_report_follows_a_reload(shop: Shop) -> None:
         return request(shop.data / "cockpit.socket", "/v1/report")[1]
 
     shop.start(**named("old"))
-    for age in range(120, 0, -3):
-        day = datetime.date.today() - datetime.timedelta(days=age)
-        order = {"type": "purchase", "event_id": str(age), "customer_id": f"c{age % 17}", "amount": str(age)}
-        expect(shop.post(order | {"occurred_at": f"{day}T10:00:00Z"}), 200)
+    # Only a clear change in revenue has links, so last month's orders are ten times as large as the others.
+    today = datetime.date.today()
+    for age in range(150, 0, -1):
+        day = today - datetime.timedelta(days=age)
+        amount = "100" if (today.month - day.month) % 12 == 1 else "10"
+        for number in range(3 * age, 3 * age + 3):
+            order = {"type": "purchase", "event_id": str(number), "customer_id": f"c{number % 80}", "amount": amount}
+            expect(shop.post(order | {"occurred_at": f"{day}T10:00:00Z"}), 200)
     shop.wait_for("a report with links", lambda: "https://old.example" in report())
     shop.configure(**named("new"))
     shop.rfmd("reload")
