@@ -168,6 +168,8 @@ def test_a_reload_is_checked_against_the_state_while_the_daemon_is_down(shop: Sh
     shop.configure(money={"currency": "USD"})
     start_without(shop, "daemon", "currency")
     slips = [("from EUR to GBP", {"money": {"currency": "GBP"}}),
+             ("would not find the state", {"outputs": {"topics": {"journal": "other.journal"}}}),
+             ("emit_from is fixed", {"emit_from": "2020-01-01T00:00:00Z"}),
              ("would end the playbook 'welcome'", {"destinations": [shop.destination("sales", shop.crm)]})]
     for reason, slip in slips:
         shop.write(good | slip)

@@ -25,7 +25,7 @@ package struct BackupFolder: Sendable {
 
     /// Ends the reason of a daemon that cannot decide without the backups.
     package static let silence =
-        "rfmd needs backup.folder, which does not respond: check its disk, or the server that shares it"
+        "rfmd must read backup.folder, which does not respond: check its disk, or the server that shares it"
 
     private static let day = CivilTime.millisecondsPerDay
 

@@ -51,17 +51,23 @@ package struct CommittedRules: Sendable {
         let kept = file.edited(by: published).configuration.version.playbooks.map(\.name)
         let ended = Set(versions.flatMap(\.playbooks).map(\.name)).subtracting(kept)
         let reasons = file.droppedCampaigns(published) { ended.contains($0.name) }
-        return reasons.isEmpty ? nil : reasons.joined(separator: "; ")
+        return reasons.isEmpty
+            ? nil : reasons.joined(separator: "; ") + ", or give up all edits with 'rfmd edits --discard'"
     }
 
-    /// Why a start would refuse what the file does to the cockpit's edits, or nil.
-    package var problemWithEdits: String? {
-        guard file.settings.cockpit.allowsEditing else { return published.edits.problemWithoutEditing }
-        return OverrideChanges(published.edits, under: file).refusal ?? droppedCampaigns
+    /// Returns the reasons for which a daemon that ran with `current` would refuse to reload `next`.
+    package static func objections(to next: Configuration, after current: Configuration) throws(TransportFailure)
+        -> [String]
+    {
+        let client = next.brokers(instance: next.instance)
+        // If the current names lead to no state, other names may be their correction.
+        let moves = next.changesBeyondRestart(after: current)
+        if !moves.isEmpty, try !CommittedRules(comparedTo: current, client).versions.isEmpty { return moves }
+        return try CommittedRules(comparedTo: next, client).problem.map { [$0] } ?? []
     }
 
     /// Why a start would refuse the file's rules or edits, or nil.
-    package var problem: String? {
+    private var problem: String? {
         let next = LiveConfiguration(file).edited(by: published).compiled
         for version in versions {
             guard let rules = try? version.ruleset() else { continue }
@@ -70,6 +76,14 @@ package struct CommittedRules: Sendable {
                 ?? published.problem(of: next, after: version.fit)
             if let reason { return reason }
         }
-        return problemWithEdits
+        return file.problem(withEdits: published) ?? droppedCampaigns
+    }
+}
+
+extension Configuration {
+    /// Why a start would refuse to ignore the cockpit's edits, or to bring back overridden ones. Otherwise nil.
+    package func problem(withEdits published: PublishedState) -> String? {
+        settings.cockpit.allowsEditing
+            ? OverrideChanges(published.edits, under: self).refusal : published.edits.problemWithoutEditing
     }
 }

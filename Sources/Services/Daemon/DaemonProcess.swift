@@ -123,7 +123,9 @@ package final class DaemonProcess {
         let reasons = ordered.map(\.reason)
         let repair = gravest.flatMap { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
         if gravest != nil && repair == nil {
-            return fail(reasons.map { DaemonRefusal("\($0). To name the repair, \(BackupFolder.silence)") })
+            return fail(
+                reasons.map { DaemonRefusal("\($0). To find the repair that loses the least, \(BackupFolder.silence)") }
+            )
         }
         // `rfmd status` would show the note of a second daemon next to the status of the first.
         if repair == nil && !isSecondDaemon { note.write(reasons, nil) }

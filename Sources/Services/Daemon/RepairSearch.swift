@@ -17,7 +17,8 @@ package struct RepairSearch: Sendable {
     /// Searches on another thread. `wait` is called meanwhile, and returns false to give up. Returns nil if the backup
     /// folder does not respond, because a repair that ignores the backups could lose what they hold.
     func repair(of loss: Loss, reasons: [String], wait: () -> Bool) -> Repair? {
-        let firstLook = SystemThread.withTimeout("repair") { (self.situation(loss), self.find(loss, false)) }
+        let look = { @Sendable in (self.situation(loss), self.find(loss, false)) }
+        let firstLook = configuration.settings.backup.folder == nil ? look() : SystemThread.withTimeout("repair", look)
         guard let (situation, unchecked) = firstLook else { return nil }
         let note = RefusalNote(configuration.settings)
         // systemd starts a failed daemon again at once, and would otherwise repeat a long search for ever.

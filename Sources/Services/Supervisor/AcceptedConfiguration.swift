@@ -105,11 +105,12 @@ final class AcceptedConfiguration {
     /// The accepted file may be the very reason why the daemon is down, so it counts only if the state cannot be read.
     /// This blocks the supervisor, so that no daemon starts between the check and the decision.
     private func objectionsOfStoppedDaemon(to next: Configuration) -> [String] {
-        let committed = SystemThread.withTimeout("rules-check") { () -> CommittedRules? in
-            try? CommittedRules(comparedTo: next, next.brokers(instance: next.instance))
+        let objections = SystemThread.withTimeout("rules-check") { [current] in
+            try? CommittedRules.objections(to: next, after: current)
         }
-        if case let rules?? = committed { return rules.problem.map { [$0] } ?? [] }
-        return VersionCompatibility.problem(of: next.compiled, after: current.compiled).map { [$0] } ?? []
+        if case let objections?? = objections { return objections }
+        if VersionCompatibility.problem(of: next.compiled, after: current.compiled) == nil { return [] }
+        return ["this change must be checked against the state, which cannot be read: restart rfmd, or revert it"]
     }
 
     private func ask(_ service: HostedService, _ offer: ReloadRequest.Offer) {

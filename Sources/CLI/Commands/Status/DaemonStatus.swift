@@ -220,7 +220,9 @@ struct DaemonStatus {
     }
 
     private func lag(_ records: String, _ seconds: String) -> String {
-        guard let lag = scraped.sum(records) else { return "not known yet" }
+        guard let lag = scraped.sum(records) else {
+            return "not known yet" + terms.clusterDetail(": no broker has reported the end offsets of the inputs")
+        }
         let age =
             scraped.maximum(seconds).flatMap { $0 > 0 ? ", the oldest \(DaemonStatus.formatDuration($0)) old" : nil }
             ?? ""

@@ -125,9 +125,13 @@ struct ValidateCommand {
             for warning in warnings { printError("\(path): warning: \(warning)\n") }
             do {
                 let published = try VersionsTopic.read(configuration)
+                if let reason = configuration.problem(withEdits: published) { return refuse(reason) }
                 let client = configuration.brokers(instance: "validate")
-                let committed = try client.ask(CommittedRules(comparedTo: configuration, client))
-                if let reason = committed.problemWithEdits { return refuse(reason) }
+                if allowsEditing,
+                    let reason = try client.ask(CommittedRules(comparedTo: configuration, client)).droppedCampaigns
+                {
+                    return refuse(reason)
+                }
                 let lines = EditsCommand.list(published, configuration)
                 let hasFit = published.fits.inForce(for: configuration.compiled) != nil
                 return (lines.isEmpty ? "" : "\n\(lines.joined(separator: "\n"))\n", hasFit)
