@@ -117,6 +117,16 @@ def test_both_exports_before_the_sources_are_added(shop: Shop) -> None:
     check(shop, TOTALS | {"7": (2, 3_800)})
 
 
+def test_an_import_points_to_the_rejected_refunds_of_its_orders(shop: Shop) -> None:
+    shop.start(inputs=[{"topic": "shop.events", "fields": {"customer_id": ["/customer_id", {"of": "order"}]}}])
+    for order in ("A1", "Ann's", "elsewhere"):
+        refund = {"type": "refund", "event_id": order, "order_id": order, "amount": "5"}
+        append(shop, "shop.events", refund | {"occurred_at": f"{at(48):%FT%TZ}"})
+    shop.wait_for("the dead letters", lambda: "3 dead letters" in shop.rfmd("status"))
+    orders = f"order_id,customer_id,date,amount\nA1,7,{DAY:%F},40.00\nAnn's,8,{DAY:%F},20.00\n"
+    expect_words(send(shop, orders), "2 dead letters are refunds or changes of these orders")
+
+
 def test_the_payments_of_another_business_stay_apart(shop: Shop) -> None:
     shop.start(inputs=[*SOURCES[:2], SOURCES[2] | {"overlap": "none"}])
     send(shop, ORDERS, PAYMENTS)
