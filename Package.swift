@@ -164,7 +164,8 @@ let package = Package(
         library(
             "Operations/Topics",
             [
-                "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "Intake", "Worker", "SnapshotStore",
+                "Model", "Rules", "Codec", "Threads", "TextIO", "Processes", "Telemetry", "Intake", "Worker",
+                "SnapshotStore",
                 "Settings", "Config", "Offline", "Folders",
             ]),
         library(
@@ -179,7 +180,10 @@ let package = Package(
             ]),
         library(
             "Operations/Refits",
-            ["Model", "Rules", "Codec", "Threads", "TextIO", "Intake", "Worker", "Settings", "Config", "Offline"]),
+            [
+                "Model", "Rules", "Codec", "Threads", "TextIO", "Intake", "Worker", "Analysis", "Settings", "Config",
+                "Offline", "Topics", "Queries",
+            ]),
         library(
             "Operations/ImportSending",
             [

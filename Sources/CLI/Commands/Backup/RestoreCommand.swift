@@ -74,16 +74,7 @@ enum RestoreCommand {
         }
         try adding("The restore has not finished. Fix the cause, and run the same command again.") {
             try source.keepRemains()
-            if isMove { try former?.deletion.awaitEmptyGroup() }
-            restore.readerOffsets = try files.positions(isMove: isMove)
-            if restore.plan.lacksPlaybookEntries {
-                restore.recordedEntries = try files.playbookEntries(after: restore.plan.gapStart)
-            }
-            printOut("Restoring. If this is interrupted, run the same command again.\n")
-            try ports.run(restore) {
-                try finish(restore, files, ports, isMove: isMove)
-                if let former { try ports.moveDeadLetters(from: former, restore) }
-            }
+            try ports.carryOut(restore, files, from: former, isMove: isMove)
         }
         printOut("The backup is restored. On its next start, rfmd catches up with the inputs.\n")
         if restore.plan.pausesActions {
@@ -121,32 +112,6 @@ enum RestoreCommand {
     private static func adding<Result>(_ advice: String, _ body: () throws -> Result) throws -> Result {
         do { return try body() } catch { throw TextFailure(text: "\(failureText(error))\n\(advice)") }
     }
-
-    /// Supersedes the dead letters of the gap, and puts back the files of the cockpit and the sender.
-    private static func finish(
-        _ restore: Restore, _ files: ServiceFileRestore, _ ports: LiveRestorePorts, isMove: Bool
-    ) throws {
-        let (outputs, configuration) = (ports.configuration.outputs, ports.configuration)
-        var reread = restore.plan.offsets
-        reread[outputs.requests] = restore.sameOffsets(outputs.requests)
-        if restore.sameOffsets(outputs.events) != nil {
-            reread[outputs.events] = restore.plan.backup.shards.map { $0.record.offsets[outputs.events] ?? 0 }
-        }
-        try ports.deletion.supersedeDeadLetters(
-            from: Dictionary(reread.flatMap { zip(try ports.partitions(of: $0), $1) }) { $1 })
-        let events = outputs.eventTopics(ladders: configuration.possibleLadders, using: configuration.optionalOutputs)
-        let published = try (events + [outputs.deadLetters, outputs.alerts]).flatMap(ports.partitions)
-        let backup = restore.plan.backup
-        try files.updateAlerts(of: backup.group, from: restore.publishedAlerts)
-        try files.apply(
-            isMove
-                ? .moved
-                : .replaced {
-                    backup.clusterID != ports.id || backup.outputs[$0] != nil && restore.sameOffsets($0) == nil
-                },
-            ends: Dictionary(published.map { ($0, try ports.range(of: $0).end) }) { $1 }, erased: restore.erased,
-            now: ports.clock.now(), translate: restore.translate)
-    }
 }
 
 extension RestoreSource.Snapshots {
@@ -154,14 +119,5 @@ extension RestoreSource.Snapshots {
         let (folder, isExact) = (invocation.value("snapshots"), invocation.flags.contains("exact"))
         if isExact && folder != nil { throw invocation.usageError("--exact and --snapshots exclude each other") }
         self = isExact ? .ignored : folder.map(Self.inFolder) ?? .newest
-    }
-}
-
-extension RestoreCommand {
-    /// Plans `rfmd restore` without a file, and changes nothing. Returns nil if there is nothing to restore.
-    static func rehearse(_ configuration: Configuration) throws -> RestorePlan? {
-        let ports = try LiveRestorePorts(configuration, .terminal)
-        let source = try RestoreSource(configuration, .terminal, ports.options)
-        return try source.restore(nil) { try Restore(ports.options, ports, open: $0) }?.plan
     }
 }

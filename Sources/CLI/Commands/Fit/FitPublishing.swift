@@ -13,14 +13,10 @@ import Refits
 import Rules
 import Settings
 import TextIO
-import Threads
 import Topics
 import Worker
 
-struct FitPublishing {
-    private let configuration: Configuration
-    private let topic: VersionsTopic
-
+enum FitPublishing {
     /// Pairs the option that selects each action with the other options that the action accepts, apart from --config.
     private static let actions = [
         ("apply", ["from", "horizon"]), ("restore", []), ("list", ["json"]), ("scheduled", []),
@@ -61,20 +57,20 @@ struct FitPublishing {
             printNothingToDo(reason)
             return invocation.startStep(configuration.settings)
         }
-        let publishing = FitPublishing(configuration: configuration, topic: topic)
+        let publisher = FitPublisher(configuration, topic, .terminal) { printOut($0.text + "\n") }
         if action == "list" {
             let list = FitList(try topic.read().fits, configuration)
             printOut(invocation.flags.contains("json") ? list.json : list.text)
             return NextStep("see what a new fit would change", invocation.suggestedCommand(["fit"]))
         }
         if let id = invocation.value("restore") {
-            try publishing.restore(id)
+            try publisher.restore(id)
         } else if let fitFromFile {
-            try publishing.activate(fitFromFile)
+            try publisher.activate(fitFromFile)
         } else if action == "apply" {
-            try publishing.activate(publishing.fitLiveState(horizon: horizon))
-        } else {
-            try publishing.refitIfDue()
+            try publisher.activate(publisher.fitLiveState(horizon: horizon))
+        } else if let reason = try publisher.refitIfDue() {
+            printNothingToDo(reason)
         }
         return NextStep("see which fit is in force", invocation.suggestedCommand(["fit", "--list"]))
     }
@@ -109,63 +105,4 @@ struct FitPublishing {
     }
 
     private static func printNothingToDo(_ reason: String) { printOut("Nothing to do: \(reason).\n") }
-
-    // MARK: Manual actions
-
-    private func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
-        let runner = CustomerQueryRunner(configuration, .terminal)
-        defer { runner.reportWarnings(to: printError) }
-        let report = try runner.fit(configuration, horizon: horizon)
-        printOut(report.text + "\n")
-        return report.fit
-    }
-
-    private func restore(_ id: String) throws(TextFailure) {
-        guard let record = try topic.read().fits.records.first(where: { $0.fit.id == id }) else {
-            throw TextFailure(
-                text: "there is no fit '\(ShellText.escaped(id))': 'rfmd fit --list' shows the published fits")
-        }
-        try activate(record.fit)
-    }
-
-    private func activate(_ fit: Fit) throws(TextFailure) {
-        let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
-        if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
-            throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
-        }
-        try topic.publish(fit)
-        printOut("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
-    }
-
-    // MARK: Scheduled refits
-
-    private func refitIfDue() throws(TextFailure) {
-        let policy = RefitPolicy(
-            configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
-        if let reason = policy.reasonToWait { return FitPublishing.printNothingToDo(reason) }
-        if let partition = try BacklogCheck.partition(configuration) {
-            return FitPublishing.printNothingToDo("the daemon has not processed the backlog in \(partition) yet")
-        }
-        // The configuration file may hold rules that were never reloaded, so count the customers who would move under
-        // the running rules.
-        let report = try CustomerQueryRunner(configuration, .terminal).fit(configuration, keepsRunningRules: true)
-        if try topic.read().fits.records != policy.fits.records {
-            return FitPublishing.printNothingToDo("another fit was published in the meantime")
-        }
-        let share = report.moves.largestShare
-        switch policy.decision(for: report.fit, movedShare: share) {
-        case .discard(let reason): FitPublishing.printNothingToDo(reason)
-        case .publish:
-            printOut(report.text + "\n")
-            try activate(report.fit)
-        case .holdBack:
-            try topic.publish(
-                report.fit, heldBackShare: UInt16((share * Double(FitRecord.shareDenominator)).rounded(.up)))
-            printOut(
-                report.text
-                    + "\nThis refit is held back, because it would move more than \(configuration.settings.fit.maxMovedPercent) % "
-                    + "of the buyers on a ladder, or change their warnings (fit.max_moved).\nTo apply it, run 'rfmd fit --restore \(report.fit.id)'.\n"
-            )
-        }
-    }
 }

@@ -6,6 +6,7 @@
 import Codec
 import Config
 import Folders
+import Hosting
 import Intake
 import Model
 import Reporting

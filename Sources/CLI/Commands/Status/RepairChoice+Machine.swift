@@ -7,6 +7,7 @@ import Folders
 import Options
 import Repairs
 import Settings
+import TextIO
 import Worker
 
 extension RepairChoice {
@@ -35,7 +36,7 @@ extension RepairChoice {
     /// Asking the restore itself ensures that the named command accepts what it finds.
     private static func rehearse(_ configuration: Configuration) -> Rehearsal {
         do {
-            guard let plan = try RestoreCommand.rehearse(configuration) else { return .nothingToRestore }
+            guard let plan = try LiveRestorePorts(configuration, .terminal).rehearse() else { return .nothingToRestore }
             // Shards that come from snapshots are newer than the backup.
             let time = plan.backup.shards.map(\.record.time).reduce(plan.backup.time, max)
             let undone = BackupFolder(configuration.settings).recountUndone(by: plan.backup)

@@ -1,6 +1,12 @@
 // `rfmd topic`: checks the command line, and runs `append` or `read`.
+import Config
+import LocalLog
+import Model
+import Offline
 import Options
 import TextIO
+import Topics
+import Worker
 
 enum TopicCommand {
     private static let options = ["append": ["backfill"], "read": ["follow", "from", "envelope"]]
@@ -20,11 +26,30 @@ enum TopicCommand {
                     ? "'append' reads standard input: write < \(ShellText.word(extra))" : "'read' takes one topic")
         }
         if action == "append" {
-            return try TopicAppender.run(topic, invocation.configuration(), invocation)
+            return try append(topic, invocation.configuration(), invocation)
         }
         guard let start = TopicPrinter.Start(invocation.value("from") ?? "earliest") else {
             throw invocation.misuse("--from takes earliest, latest, or one offset for each partition, such as 12,0,7")
         }
         try TopicPrinter.run(topic, from: start, invocation.configuration(), invocation)
+    }
+
+    private static func append(_ topic: String, _ configuration: Configuration, _ invocation: Invocation) throws {
+        guard configuration.inputTopics.contains(topic), let input = configuration.input(topic) else {
+            let inputs = configuration.inputTopics.joined(separator: ", ")
+            throw invocation.usageError("'\(topic)' is not an input. The inputs are: \(inputs)")
+        }
+        if (try? configuration.localLog()?.topics())?[topic] == nil { try configuration.prepareDataFolder() }
+        let live = try LiveTopics(configuration, .terminal)
+        defer { live.close() }
+        let placement = try RecordPlacement(input, configuration, live)
+        let appender = try TopicAppender(
+            topic, configuration, placement, isBackfill: invocation.flags.contains("backfill"))
+        let lines = try LineReader(
+            "-", allowsArrays: placement.allowsArrays,
+            command: invocation.suggestedCommand(["topic", "append", topic], keeping: ["config", "backfill"]),
+            config: invocation.value("config"))
+        let count = try appender.append(lines)
+        printOut("\(count.counted("record was", "records were")) stored in '\(topic)'\n")
     }
 }

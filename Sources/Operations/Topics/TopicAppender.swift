@@ -1,16 +1,14 @@
 // `rfmd topic append`: stores the lines of standard input in an input, and always says how far it got.
 import Config
 import Glibc
-import LocalLog
 import Model
 import Offline
-import Options
 import Processes
+import Settings
 import TextIO
-import Topics
 import Worker
 
-final class TopicAppender {
+package final class TopicAppender {
     private let topic: String
     private let brokers: any Brokers
     private let hasRemoteTopics: Bool
@@ -30,25 +28,7 @@ final class TopicAppender {
     /// A line of this size is stored by itself, so that an error is exact if the topic finds it too large.
     private static let largeLineBytes = 256 << 10
 
-    static func run(_ topic: String, _ configuration: Configuration, _ invocation: Invocation) throws {
-        guard configuration.inputTopics.contains(topic), let input = configuration.input(topic) else {
-            let inputs = configuration.inputTopics.joined(separator: ", ")
-            throw invocation.usageError("'\(topic)' is not an input. The inputs are: \(inputs)")
-        }
-        if (try? configuration.localLog()?.topics())?[topic] == nil { try configuration.prepareDataFolder() }
-        let live = try LiveTopics(configuration, .terminal)
-        defer { live.close() }
-        let appender = try TopicAppender(
-            topic, configuration, RecordPlacement(input, configuration, live),
-            isBackfill: invocation.flags.contains("backfill"))
-        let lines = try LineReader(
-            "-", allowsArrays: appender.placement.allowsArrays,
-            command: invocation.suggestedCommand(["topic", "append", topic], keeping: ["config", "backfill"]),
-            config: invocation.value("config"))
-        try appender.append(lines)
-    }
-
-    private init(_ topic: String, _ configuration: Configuration, _ placement: RecordPlacement, isBackfill: Bool)
+    package init(_ topic: String, _ configuration: Configuration, _ placement: RecordPlacement, isBackfill: Bool)
         throws(TextFailure)
     {
         (self.topic, self.placement) = (topic, placement)
@@ -58,7 +38,8 @@ final class TopicAppender {
         producer = try brokers.ask(brokers.producer(name: "append"))
     }
 
-    private func append(_ lines: LineReader) throws(TextFailure) {
+    /// Returns the number of stored records.
+    package func append(_ lines: LineReader) throws(TextFailure) -> Int {
         defer { producer.close() }
         lines.beforeReading = awaitInput
         do throws(TextFailure) {
@@ -70,7 +51,7 @@ final class TopicAppender {
             do throws(TextFailure) { if !hasFailed { try flush() } } catch { reason += "\n\(error.text)" }
             throw TextFailure(text: "\(reason)\n\(outcome)")
         }
-        printOut("\(stored.records.counted("record was", "records were")) stored in '\(topic)'\n")
+        return stored.records
     }
 
     /// Returns once standard input is readable. It stores the pending records first if it has to wait.

@@ -1,0 +1,90 @@
+// Computes fits from the live state, and publishes them for the daemons.
+import Analysis
+import Codec
+import Config
+import Model
+import Queries
+import Rules
+import Settings
+import TextIO
+import Threads
+import Topics
+import Worker
+
+package struct FitPublisher {
+    private let configuration: Configuration
+    private let topic: VersionsTopic
+    private let reporter: Reporter
+    private let show: (FitReport) -> Void
+
+    package init(
+        _ configuration: Configuration, _ topic: VersionsTopic, _ reporter: Reporter,
+        show: @escaping (FitReport) -> Void
+    ) {
+        self.configuration = configuration
+        self.topic = topic
+        self.reporter = reporter
+        self.show = show
+    }
+
+    // MARK: Manual actions
+
+    package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
+        let runner = CustomerQueryRunner(configuration, reporter)
+        defer { runner.reportWarnings(to: reporter.notice) }
+        let report = try runner.fit(configuration, horizon: horizon)
+        show(report)
+        return report.fit
+    }
+
+    package func restore(_ id: String) throws(TextFailure) {
+        guard let record = try topic.read().fits.records.first(where: { $0.fit.id == id }) else {
+            throw TextFailure(
+                text: "there is no fit '\(ShellText.escaped(id))': 'rfmd fit --list' shows the published fits")
+        }
+        try activate(record.fit)
+    }
+
+    package func activate(_ fit: Fit) throws(TextFailure) {
+        let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
+        if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
+            throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
+        }
+        try topic.publish(fit)
+        reporter.result("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
+    }
+
+    // MARK: Scheduled refits
+
+    /// Returns the reason if nothing was published.
+    package func refitIfDue() throws(TextFailure) -> String? {
+        let policy = RefitPolicy(
+            configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
+        if let reason = policy.reasonToWait { return reason }
+        if let partition = try BacklogCheck.partition(configuration) {
+            return "the daemon has not processed the backlog in \(partition) yet"
+        }
+        // The configuration file may hold rules that were never reloaded, so count the customers who would move under
+        // the running rules.
+        let report = try CustomerQueryRunner(configuration, reporter).fit(configuration, keepsRunningRules: true)
+        if try topic.read().fits.records != policy.fits.records {
+            return "another fit was published in the meantime"
+        }
+        let share = report.moves.largestShare
+        switch policy.decision(for: report.fit, movedShare: share) {
+        case .discard(let reason): return reason
+        case .publish:
+            show(report)
+            try activate(report.fit)
+        case .holdBack:
+            try topic.publish(
+                report.fit, heldBackShare: UInt16((share * Double(FitRecord.shareDenominator)).rounded(.up)))
+            show(report)
+            reporter.result(
+                "This refit is held back, because it would move more than \(configuration.settings.fit.maxMovedPercent) % "
+                    + "of the buyers on a ladder, or change their warnings (fit.max_moved).\nTo apply it, run 'rfmd fit --restore \(report.fit.id)'.\n"
+            )
+        }
+        return nil
+    }
+}
