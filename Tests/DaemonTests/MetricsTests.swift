@@ -6,6 +6,7 @@ import Intake
 import Model
 import Rules
 import Synchronization
+import Telemetry
 import TestSupport
 import Testing
 
