@@ -1,5 +1,5 @@
-/// The words in which rfmd speaks of the place of its topics. Messages take them from here, so that the owner of an
-/// embedded log is never sent to look after brokers.
+// The words in which rfmd speaks of the place of its topics. Messages take them from here, so that the owner of an
+// embedded log is never sent to look after brokers.
 package struct TransportTerms: Sendable {
     /// What holds the topics, and the key that says where it is.
     package let store: String
