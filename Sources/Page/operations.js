@@ -345,7 +345,7 @@ export default {
           'p',
           { class: 'lead' },
           isGrave ? t('do.first') : delay < 1 ? t('well.now') : t('well.note', { x: span(delay) }),
-          x.daemon?.backup_age_seconds === null && !isDemo() && [' ', t('backup.none')],
+          x.daemon?.backup_age_seconds === null && !isGrave && !isDemo() && [' ', t('backup.none')],
         ),
       ),
       isGrave ? card({ title: t('do') }, h('ol', { class: 'lines alerts still' }, all.map(advice))) : null,
