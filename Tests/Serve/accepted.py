@@ -72,6 +72,7 @@ def test_a_half_finished_edit_stops_neither_a_backup_nor_an_upload(shop: Shop) -
     shop.configure(workrs=2)
     own_format.write_text("fields: [")
     expect_words(shop.rfmd("reload", status=1), "workrs")
+    expect_words(shop.rfmd("status", status=78), "workrs", "rfmd keeps running with its accepted configuration")
     shop.fast_forward("the backup", lambda: "job=backup" in shop.log)
     expect_words(shop.log, "code=job_done job=backup")
     expect(len(list(shop.folder.glob("backups/*.rfmbackup"))), 1)
@@ -131,6 +132,24 @@ def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
     shop.configure(destinations=[new])
     shop.rfmd("reload")
     assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")
+
+
+def test_the_status_believes_the_sender_and_not_the_file(shop: Shop) -> None:
+    def waiting() -> int:
+        return json.loads(request(shop.ports["sender"], "/status")[1])["destinations"][0]["counts"]["waiting"]
+
+    shop.start()
+    shop.check()
+    shop.crm.shutdown()
+    shop.crm.server_close()
+    shop.stop()
+    shop.start()
+    shop.check_totals()
+    shop.wait_for("a waiting message", waiting)
+    shop.configure(destinations=[shop.destination("sales", shop.crm)])
+    assert "--orphaned" not in shop.rfmd("status"), "the status offers to discard messages that are being delivered"
+    shop.rfmd("reload")
+    shop.wait_for("the orphaned messages", lambda: "--orphaned" in shop.rfmd("status"))
 
 
 def test_a_start_keeps_the_destination_of_a_campaign(shop: Shop) -> None:

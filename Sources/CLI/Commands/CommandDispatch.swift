@@ -68,6 +68,11 @@ private func exitCode(of invocation: Invocation) -> Int32 {
         return exit.code
     } catch let problems as SettingsProblems {
         printProblems(problems)
+        let daemons = problems.problems.first.map { RunningService.all(.daemon, reading: $0.file) } ?? []
+        if daemons.contains(where: { $0.process != getpid() }) {
+            printError(
+                "rfmd keeps running with its accepted configuration. Correct the file, and repeat this command.\n")
+        }
         return ExitCode.configuration
     } catch { return invocation.failure(failureText(error)).code }
 }

@@ -9,6 +9,7 @@ import LocalLog
 import Model
 import Options
 import Processes
+import Reporting
 import Settings
 import TextIO
 import Threads
@@ -62,7 +63,11 @@ struct StatusCommand {
         let status = try command.fetch()
         let isJSON = invocation.flags.contains("json")
         printOut(isJSON ? status.json : status.text(at: command.url, rows: .max))
-        configuration.printOrphanWarnings()
+        // A running sender knows better than the file, which a reload may have rejected.
+        let sender = try? StatusBoard(hasAllServices: false).status(of: .sender, at: command.settings.deliver.listen)
+        if sender?.problems.contains(where: { $0.kind == .messagesOrphaned }) != false {
+            configuration.printOrphanWarnings()
+        }
         // The note that follows names the repair, if there is one.
         if status.isDaemonStopped && RefusalNote(configuration.settings).text != nil { return false }
         command.nextStep(status, invocation).show(afterMachineOutput: isJSON)
