@@ -162,7 +162,7 @@ package final class ServiceFileRestore {
     package func checkServicesAreStopped() throws(TextFailure) {
         let folders = files.map(\.folder) + formerFolders.sorted()
         guard let folder = folders.first(where: SenderLock.isHeld) else { return }
-        let services = "rfmd" + configuration.settings.terms.clusterDetail("'s cockpit and sender")
+        let services = configuration.settings.terms.describesCluster ? "the cockpit and the sender" : "rfmd"
         throw TextFailure(text: "\(folder) is in use: stop \(services) before a restore")
     }
 
