@@ -45,7 +45,9 @@ import Testing
         try users.confirm("mei")
         #expect(users.signIn("mei", password: "12345678") == .success(Principal(name: "mei", role: .manager)))
         // A new password does not vouch for the former role.
-        try users.set("li", password: "87654321", role: nil)
+        #expect(throws: TextFailure.self) { try users.set("li", password: "87654321", role: nil) }
+        #expect(users.listing == "li\tmanage\tunconfirmed\nmei\tmanage\n")
+        try users.set("li", password: "87654321", role: .editor)
         #expect(users.signIn("li", password: "87654321") == .success(Principal(name: "li", role: .editor)))
         #expect(throws: TextFailure.self) { try users.confirm("nobody") }
     }
