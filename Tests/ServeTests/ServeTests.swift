@@ -24,6 +24,8 @@ import Testing
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }
+    @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
+
     @Test func problemsAppearWhereverTheHealthIsShown() throws { try run("health") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
     @Test func undoRestoresDespiteKillsAndAPauseFreesTheCap() throws { try run("undo") }

@@ -20,10 +20,10 @@ enum CockpitCommand {
             guard invocation.operands.dropLast() == ["user"], role == nil, !invocation.flags.contains("remove") else {
                 throw invocation.usageError("--confirm is for 'user NAME', without --role, --look or --remove")
             }
-            return try confirm("user", at: "/people/confirm", invocation)
+            return try confirm("user", at: "/people", invocation)
         }
         if invocation.operands.dropLast() == ["token", "confirm"], role == nil, !invocation.flags.contains("remove") {
-            return try confirm("token", at: "/tokens/confirm", invocation)
+            return try confirm("token", at: "/tokens", invocation)
         }
         if invocation.operands.first == "token" { return try token(invocation, role) }
         if invocation.operands.count > 2 { throw invocation.usageError("too many arguments") }
@@ -55,9 +55,9 @@ enum CockpitCommand {
     /// Gives the user or token in the last operand the access that a restore has withheld.
     private static func confirm(_ noun: String, at path: String, _ invocation: Invocation) throws -> Int32 {
         let name = invocation.operands.last ?? ""
-        let request = HTTPRequest(path, ["id": name], post: [])
-        _ = try CockpitClient(invocation.configuration(usesTopics: false)).send(request).successText()
-        printOut("The \(noun) '\(name)' has access.\n")
+        let client = try CockpitClient(invocation.configuration(usesTopics: false))
+        _ = try client.send(HTTPRequest("\(path)/confirm", ["id": name], post: [])).successText()
+        try UserCommand.printRole(of: noun, name, listedAt: path, client)
         return ExitCode.success
     }
 
@@ -80,7 +80,8 @@ enum CockpitCommand {
         if action == "create" {
             printOut(text)
             NextStep.printAtTerminal(
-                "store this token, which is shown only once. Send it as 'Authorization: Bearer TOKEN'")
+                "store this token, which is shown only once. Its role is \(role ?? Role.viewer). "
+                    + "Send it as 'Authorization: Bearer TOKEN'")
         }
         return ExitCode.success
     }
@@ -90,7 +91,8 @@ enum CockpitCommand {
             let response = try CockpitClient(configuration).send(HTTPRequest("/link", ["role": (role ?? .editor).verb]))
             printOut(try response.successText())
             NextStep(
-                "open the link in a browser. To let a colleague sign in with a password, create a user",
+                "open the link in a browser. Its role is \(role ?? Role.editor). "
+                    + "To let a colleague sign in with a password, create a user",
                 invocation.suggestedCommand(["cockpit", "user", "NAME"])
             ).show()
             return ExitCode.success

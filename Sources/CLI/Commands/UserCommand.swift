@@ -33,6 +33,7 @@ enum UserCommand {
             body.append(contentsOf: "}")
             let parameters = role.map { ["may": $0.verb] } ?? [:]
             _ = try client.send(HTTPRequest("/people", parameters, post: body.array)).successText()
+            if !invocation.flags.contains("remove") { try printRole(of: "user", name, listedAt: "/people", client) }
             NextStep("list the users who can sign in", invocation.suggestedCommand(["cockpit", "user"])).show()
             return ExitCode.success
         } catch {
@@ -41,9 +42,22 @@ enum UserCommand {
         }
     }
 
+    /// Prints the role that the cockpit has stored for a user or a token.
+    static func printRole(of noun: String, _ name: String, listedAt path: String, _ client: CockpitClient)
+        throws(TextFailure)
+    {
+        let listing = try client.send(HTTPRequest(path)).successText()
+        let row = rows(listing).first { $0.first == name }
+        guard let role = Role(granted: row?.dropFirst().first) else { return }
+        printOut("The \(noun) '\(name)' has access. The role is \(role).\n")
+    }
+
     static func printTable(_ heading: [String], _ tabSeparated: String) {
-        let rows = tabSeparated.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
-        for line in TextTable.lines([heading] + rows) { printOut(line + "\n") }
+        for line in TextTable.lines([heading] + rows(tabSeparated)) { printOut(line + "\n") }
+    }
+
+    private static func rows(_ tabSeparated: String) -> [[String]] {
+        tabSeparated.split(separator: "\n").map { $0.split(separator: "\t").map { String($0) } }
     }
 
     /// Reads a password. At a terminal, it prompts twice with echo off. Otherwise it reads the first line of standard

@@ -8,7 +8,8 @@ extension OptionTable {
             daemon's state from the snapshots, the journal and the inputs. The page is served at cockpit.listen.
 
             In a terminal, it prints a sign-in link to open in a browser. 'rfmd cockpit link' prints a new link. \
-            'rfmd cockpit user NAME' prompts you to set that user's password. Without NAME, it lists the users.
+            'rfmd cockpit user NAME' prompts you to set that user's password. Without NAME, it lists the users. \
+            An existing user keeps their role, unless you pass --role or --look.
 
             'rfmd cockpit token create NAME' prints a new bearer token for the API, once. 'token list' shows the \
             names and roles, and 'token revoke NAME' ends a token at once.

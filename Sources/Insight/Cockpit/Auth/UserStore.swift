@@ -65,8 +65,8 @@ package final class UserStore: CredentialStore, Sendable {
 
     // MARK: Managing users
 
-    /// Creates a user, or replaces the password and role of an existing user. Without a role, the user becomes an
-    /// editor, but a confirmed manager remains a manager.
+    /// Creates a user, or replaces the password and role of an existing user. Without a role, an existing user
+    /// keeps theirs, and a new user becomes an editor.
     package func set(_ name: String, password: String, role: Role?) throws(TextFailure) {
         guard !name.isEmpty, name.utf8.count <= UserStore.maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
@@ -79,12 +79,17 @@ package final class UserStore: CredentialStore, Sendable {
         guard password.count >= UserStore.minPasswordLength else {
             throw TextFailure(text: "a password must have at least \(UserStore.minPasswordLength) characters")
         }
+        // A restored manager may have been demoted after the backup, and a new password does not vouch for the role.
+        if role == nil, let user = state.withLock({ $0.users[name] }), !user.isConfirmed, user.role == .manager {
+            throw TextFailure(
+                text: "'\(name)' was a manager in the backup, and is unconfirmed: choose their role with --role")
+        }
         guard let hash = hash(password) else {
             throw TextFailure(text: "not enough memory to hash the password (64 MiB)")
         }
         try update { state in
-            let formerRole = state.confirmedUser(name)?.role ?? .editor
-            state.users[name] = User(hash: hash, role: role ?? max(.editor, formerRole))
+            let formerRole = state.users[name]?.role
+            state.users[name] = User(hash: hash, role: role ?? formerRole ?? .editor)
             state.failedAttempts[name] = nil
         }
     }
