@@ -1,6 +1,14 @@
 """Signs in to a shop's cockpit, and checks who gets which access."""
 
-from served_shop import Shop, expect, expect_words
+import http.cookiejar
+import json
+import re
+import urllib.parse
+import urllib.request
+
+from first_start import get
+from processes import TIMEOUT
+from served_shop import Shop, expect, expect_words, temporary_shop
 
 PASSWORD = "a long password"
 ROLES = {"viewer": "look", "editor": "work", "manager": "manage"}
@@ -34,3 +42,40 @@ def test_a_new_password_changes_no_restored_role(shop: Shop) -> None:
     expect_words(set_password(shop, "manager", status=1), "--role")
     expect_words(shop.rfmd("cockpit user"), "editor work manager manage unconfirmed viewer look")
     expect_words(shop.rfmd("cockpit user manager --confirm"), "The role is manager.")
+
+
+def new_link(shop: Shop, role: str = "editor") -> str:
+    return re.search(r"http://\S+", shop.rfmd(f"cockpit link --role {role}"))[0]
+
+
+def test_a_link_stays_under_a_sub_path(shop: Shop) -> None:
+    shop.start()
+    link = urllib.parse.urlparse(new_link(shop))
+    response, _ = get(link, f"{link.path}?{link.query}")
+    # Scripts rely on a single cookie with this name.
+    assert re.fullmatch(r"rfmd=[0-9a-f]{64};[^,]*", response.getheader("Set-Cookie"))
+    for base in "/", "/rfm/":
+        expect(urllib.parse.urljoin(f"{base}enter?{link.query}", response.getheader("Location")), base)
+
+
+def test_a_browser_is_signed_in_to_two_shops(shop: Shop) -> None:
+    cookies = urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar())
+    browser = urllib.request.build_opener(urllib.request.ProxyHandler({}), cookies)
+
+    def visit(link: str, path: str = "") -> bytes:
+        with browser.open(urllib.parse.urljoin(link, path), timeout=TIMEOUT) as response:
+            return response.read()
+
+    def can_manage(link: str) -> bool:
+        return json.loads(visit(link, "v1/session"))["can_manage"]
+
+    with temporary_shop() as other:
+        shop.start()
+        other.start()
+        first, second = new_link(shop, "manager"), new_link(other, "viewer")
+        # Each sign-in replaces that shop's session, and so never crowds out the other shop's.
+        for link in [first, new_link(other, "manager")] + [second] * 20:
+            visit(link)
+        expect((can_manage(first), can_manage(second)), (True, False))
+        visit(second, "v1/session/end")
+        expect(can_manage(first), True)

@@ -48,7 +48,7 @@ final class PageServer {
                     + "Choose another address with --listen.")
         }
         let port = listener.address.split(separator: ":").last ?? ""
-        // Browsers share cookies across all ports on a host, so each server needs its own cookie name.
+        // Browsers share cookies across all ports on a host, and this temporary server leaves a shop's cookie alone.
         let authenticator = Authenticator(hostNames: [], acceptsIPAddresses: true, cookieName: "rfmd-\(port)")
         // A browser cannot open the wildcard address. The loopback address also reaches a container's published port.
         let isWildcard = address.address.allSatisfy { $0 == 0 }

@@ -28,6 +28,7 @@ package final class Authenticator: Sendable {
     private static let linkLifetime: Int64 = 15 * 60_000
     private static let sessionLifetime: Int64 = 12 * 3_600_000
     private static let maxEntries = 1_000
+    private static let maxSessionsPerCookie = 16
 
     /// Creates an authenticator that accepts `hostNames` and the loopback names in the `Host` header. If
     /// `acceptsIPAddresses` is true, it also accepts any IP address. This is for a server in a container, which cannot
@@ -68,14 +69,19 @@ package final class Authenticator: Sendable {
             return HTTPResponse(
                 401, "This link is invalid or has expired. Create a new one on the server: rfmd cockpit link\n")
         }
+        // The location is relative, because a proxy may serve the cockpit under a sub-path.
         return HTTPResponse(
-            303, "", headers: [("Location", "/"), ("Set-Cookie", startSession(link.principal, request))])
+            303, "", headers: [("Location", "./"), ("Set-Cookie", startSession(link.principal, request))])
     }
 
-    /// Starts a session and returns the value of its Set-Cookie header.
+    /// Starts a session and returns the value of its Set-Cookie header. A browser shares the cookie among all ports
+    /// and paths of a host, so the cookie keeps the sessions of other shops. Dots separate them, and the newest is first.
     func startSession(_ principal: Principal, _ request: HTTPRequest) -> String {
         let now = TrustedClock.monotonic()
         let session = Authenticator.randomToken()
+        let presented = sessionTokens(request).filter { $0.count == session.count && $0.allSatisfy(\.isHexDigit) }
+        let ofOtherShops = presented.filter { token in state.withLock { $0.sessions[token] == nil } }
+        let value = ([session] + ofOtherShops).prefix(Authenticator.maxSessionsPerCookie).joined(separator: ".")
         state.withLock { state in
             state.sessions = state.sessions.filter { $0.value.expiresAt > now }
             if state.sessions.count >= Authenticator.maxEntries,
@@ -88,7 +94,7 @@ package final class Authenticator: Sendable {
         // Behind a proxy that terminates TLS, the browser must send the cookie over TLS only.
         let isSecure = request.headers["x-forwarded-proto"] == "https"
         return
-            "\(cookieName)=\(session); Path=/; Max-Age=\(Authenticator.sessionLifetime / 1_000); HttpOnly; SameSite=Lax"
+            "\(cookieName)=\(value); Path=/; Max-Age=\(Authenticator.sessionLifetime / 1_000); HttpOnly; SameSite=Lax"
             + (isSecure ? "; Secure" : "")
     }
 
@@ -137,7 +143,10 @@ package final class Authenticator: Sendable {
 
     private func sessionTokens(_ request: HTTPRequest) -> [String] {
         let cookies = (request.headers["cookie"] ?? "").split(separator: ";").map { $0.drop { $0 == " " } }
-        return cookies.filter { $0.hasPrefix(cookieName + "=") }.map { String($0.dropFirst(cookieName.count + 1)) }
+        let values = cookies.filter { $0.hasPrefix(cookieName + "=") }.map {
+            String($0.dropFirst(cookieName.count + 1))
+        }
+        return values.flatMap { value in value.split(separator: ".").map { String($0) } }
     }
 
     func bearerToken(_ request: HTTPRequest) -> String? {
