@@ -8,6 +8,7 @@ import { campaignActions } from './one-off.js';
 import { callButton, callWords, editOutcome, mayRecord, putOff, removeCall, writeCall } from './outcome.js';
 import { contactLinks, refusalsOf } from './portrait.js';
 import { noModel } from './fit.js';
+import { addressAdvice } from './refusals.js';
 import { rhythm, riskText } from './risk.js';
 
 const ROWS_PER_PAGE = 20,
@@ -58,8 +59,8 @@ async function tick(id) {
     const [call] = (await writeCall({ id }, { done: true })).calls;
     const undo = [t('undo'), () => removeCall(id, call)];
     note(t('done.said', { id }), [t('outcome.add'), () => editOutcome(id, call)], undo);
-  } catch {
-    note(t('done.failed', { id }));
+  } catch (error) {
+    note(addressAdvice(error.problem) ?? t('done.failed', { id }));
   }
   renew();
 }

@@ -16,6 +16,8 @@ import rules from './rules.js';
 import operations from './operations.js';
 import upload from './upload.js';
 import { loading, empty, refused } from './states.js';
+import { addressAdvice } from './refusals.js';
+import { note } from './ui.js';
 import { filterBar } from './filter-bar.js';
 import { fill, main, rememberFocus, showUser, startFrame } from './frame.js';
 import { showFreshness } from './freshness.js';
@@ -76,7 +78,9 @@ const tell = () => showFreshness(shown?.answer, { isKnown, isLost, refresh: wait
 
 // Nothing of what one person saw is left for the next.
 async function signOut() {
-  await ask('session/end', {}, {}).catch(() => null);
+  await ask('session/end', {}, {}).catch(({ problem }) => {
+    if (problem?.refused_header) note(addressAdvice(problem));
+  });
   isKnown = false;
   shown = null;
   draw();

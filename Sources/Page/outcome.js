@@ -2,6 +2,7 @@
 import { ask, may, renew, session } from './api.js';
 import { h, t, card, icon, day, dated, dayNumber, note as confirm, DAY } from './ui.js';
 import { field, inputField, InvalidField, openDialog, selectField } from './dialog.js';
+import { addressAdvice } from './refusals.js';
 
 /**
  * A call, a note or a postponement. `at` identifies it among those of its customer.
@@ -105,7 +106,7 @@ export function removeCall(id, { at, note }) {
     renew();
   };
   if (note) openDialog({ title: t('outcome.delete'), text: note, action: t('delete') }, remove);
-  else remove().catch(() => confirm(t('done.failed', { id })));
+  else remove().catch(error => confirm(addressAdvice(error.problem) ?? t('done.failed', { id })));
 }
 
 /** @type {(call: Call, id?: string) => Array} What happened and who recorded it. With an id, it can be changed. */

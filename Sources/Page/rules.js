@@ -27,7 +27,7 @@ import { caution, fitNotes, foldedCard } from './fit.js';
 import { backtestCard } from './backtest.js';
 import { delays, evaluation, keptCount, keptSentence, precedence, waitingMoves } from './delays.js';
 import { loadEdits, mayManage, moveList } from './edits.js';
-import { explained } from './refusals.js';
+import { addressAdvice, explained } from './refusals.js';
 import { newTierButton } from './new-tier.js';
 import { numberAdvice, typedNumber, unambiguous } from './numbers.js';
 import { useDraftFit } from './sentences.js';
@@ -328,7 +328,7 @@ export default {
           show();
         } catch (error) {
           if (!(error instanceof Refusal)) throw error;
-          note(t('unanswered'));
+          note(addressAdvice(error.problem) ?? t('unanswered'));
         }
       }, 300);
     };

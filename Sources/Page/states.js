@@ -1,6 +1,7 @@
 // What stands in a view's place when there are no figures, or none yet.
 import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
 import { h, t, small, icon, dated } from './ui.js';
+import { addressAdvice } from './refusals.js';
 import { uploadLink } from './source.js';
 
 const bone = (width, height) => h('i', { class: 'bone', style: { width, height: `${height}px` } });
@@ -72,7 +73,7 @@ function form(enter) {
               ? t('enter.wrong')
               : wait
                 ? t('enter.wait', { n: Math.ceil(wait / 60) })
-                : t('unanswered');
+                : (addressAdvice(error.problem) ?? t('unanswered'));
           node.querySelector('#password').select();
           if (wait) await new Promise(done => setTimeout(done, wait * 1000));
         }
@@ -124,7 +125,7 @@ export function refused(error, again) {
       'failed',
       'alert',
       t('refused.title'),
-      [error.problem.title, error.problem.detail].filter(Boolean).join(': '),
+      addressAdvice(error.problem) ?? [error.problem.title, error.problem.detail].filter(Boolean).join(': '),
       h('a', { class: 'primary', href: href(address().view, unscoped()) }, t('refused.back')),
     );
   const isService = !isFiles() && !isDemo();

@@ -197,3 +197,14 @@ own_states = {
         "rich": "亿",
     }.items()
 }
+
+
+def own_a_refused_address_names_the_remedy(place: Place) -> None:
+    """Behind a proxy that rewrites the Host header, the sign-in form says what to change."""
+    with Visit(place, state="people") as visit:
+        page = visit.open("customers", "form.enter").page
+        page.route("**/v1/session", lambda route: route.fulfill(status=403, json={"refused_header": "origin"}))
+        page.get_by_label("Username").fill("mei")
+        page.get_by_label("Password").fill("a long password")
+        page.keyboard.press("Enter")
+        page.wait_for_selector(".enter [role=alert]:has-text('proxy_set_header Host')")

@@ -7,7 +7,7 @@ import urllib.parse
 import urllib.request
 
 from first_start import get
-from processes import TIMEOUT
+from processes import TIMEOUT, request
 from served_shop import Shop, expect, expect_words, temporary_shop
 
 PASSWORD = "a long password"
@@ -79,3 +79,25 @@ def test_a_browser_is_signed_in_to_two_shops(shop: Shop) -> None:
         expect((can_manage(first), can_manage(second)), (True, False))
         visit(second, "v1/session/end")
         expect(can_manage(first), True)
+
+
+def test_a_refused_host_names_the_remedy(shop: Shop) -> None:
+    shop.start()
+    port, headers = shop.ports["cockpit"], {"Host": "rfm.shop.example"}
+    status, text = request(port, "/", headers=headers | {"Accept": "text/html,*/*"})
+    expect(status, 421)
+    expect_words(text, "add that name to cockpit.names", "加入 cockpit.names")
+    expect(json.loads(request(port, "/v1/session", headers=headers)[1])["refused_header"], "host")
+    shop.await_log("cockpit_address_refused")
+    expect_words(shop.log, "rfm.shop.example", "cockpit.names")
+
+
+def test_a_refused_origin_names_the_remedy(shop: Shop) -> None:
+    shop.start()
+    port, body = shop.ports["cockpit"], json.dumps({"name": "mei", "password": PASSWORD}).encode()
+    # nginx sends the first by default, and the second with `Host $host`.
+    for host in f"127.0.0.1:{port}", "localhost":
+        status, text = request(port, "/v1/session", body, {"Host": host, "Origin": "https://localhost:8443"})
+        expect((status, json.loads(text).get("refused_header")), (403, "origin"))
+    shop.await_log("cockpit_address_refused")
+    expect_words(shop.log, "https://localhost:8443", "proxy_set_header Host $http_host")

@@ -101,7 +101,11 @@ package final class CockpitService {
             page(cockpit)
             listeners = nil
         } else {
-            let authenticator = Authenticator(hostNames: settings.hostNames.map(\.value), tokens: stores.tokens)
+            let authenticator = Authenticator(hostNames: settings.hostNames.map(\.value), tokens: stores.tokens) {
+                [logger] advice in
+                logger.warning(
+                    .cockpitAddressRefused, "the cockpit refused a Host or Origin header", [("reason", advice)])
+            }
             let server = CockpitServer(cockpit, authenticator, stores.users)
             let health = CockpitHealth(shards, configuration.settings.terms)
             listeners = CockpitListeners(settings, server, health, stores.users, logger)

@@ -119,6 +119,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case cockpitListening = "cockpit_listening"
     case cockpitLocalOnly = "cockpit_local_only"
     case cockpitNoUsers = "cockpit_no_users"
+    case cockpitAddressRefused = "cockpit_address_refused"
     case cockpitListenFailed = "cockpit_listen_failed"
     case cockpitFatalError = "cockpit_fatal_error"
     case cockpitReloadUnsupported = "cockpit_reload_unsupported"

@@ -17,7 +17,7 @@ package struct CockpitServer: Sendable {
 
     /// Handles a request that arrived over TCP.
     package func handle(_ request: HTTPRequest) -> HTTPResponse {
-        if let problem = authenticator.checkHostAndOrigin(request) { return problem.response }
+        if let refusal = authenticator.checkHostAndOrigin(request) { return refusal }
         return cockpit.dispatch(request, over: .tcp(self))
     }
 

@@ -24,6 +24,7 @@ package final class Authenticator: Sendable {
     private let hostNames: Set<String>
     private let acceptsIPAddresses: Bool
     private let cookieName: String
+    private let onRefusal: @Sendable (_ advice: String) -> Void
     /// The lifetimes of links and sessions, in milliseconds.
     private static let linkLifetime: Int64 = 15 * 60_000
     private static let sessionLifetime: Int64 = 12 * 3_600_000
@@ -34,9 +35,11 @@ package final class Authenticator: Sendable {
     /// `acceptsIPAddresses` is true, it also accepts any IP address. This is for a server in a container, which cannot
     /// know its external address. It is safe because DNS rebinding requires a host name.
     package init(
-        hostNames: [String], acceptsIPAddresses: Bool = false, cookieName: String = "rfmd", tokens: TokenStore? = nil
+        hostNames: [String], acceptsIPAddresses: Bool = false, cookieName: String = "rfmd", tokens: TokenStore? = nil,
+        onRefusal: @escaping @Sendable (_ advice: String) -> Void = { _ in }
     ) {
         self.tokens = tokens
+        self.onRefusal = onRefusal
         (self.acceptsIPAddresses, self.cookieName) = (acceptsIPAddresses, cookieName)
         self.hostNames = Set(["localhost", "127.0.0.1", "[::1]"] + hostNames.map { $0.lowercased() })
     }
@@ -111,15 +114,11 @@ package final class Authenticator: Sendable {
 
     /// Checks the Host and Origin headers, which guards against DNS rebinding and cross-site requests. Returns nil if
     /// the request passes.
-    func checkHostAndOrigin(_ request: HTTPRequest) -> Problem? {
+    func checkHostAndOrigin(_ request: HTTPRequest) -> HTTPResponse? {
         let host = request.headers["host"]?.lowercased() ?? ""
         let name = Authenticator.name(ofHost: host)
         guard hostNames.contains(name) || acceptsIPAddresses && ListenAddress("\(name):0") != nil else {
-            let advice =
-                acceptsIPAddresses
-                ? "replace '\(name)' in the link with this server's IP address"
-                : "to reach this server as '\(name)', add that name to cockpit.names"
-            return Problem(421, "unknown host name", advice)
+            return refuse(request, .host(name: name, acceptsIPAddresses: acceptsIPAddresses))
         }
         // A GET signs out too. Scripts send it without an Origin, and so does an image on another site's page.
         let isFromPage =
@@ -128,12 +127,17 @@ package final class Authenticator: Sendable {
         guard request.method == "POST" || request.method == "DELETE" || signsOut else { return nil }
         // A program has no origin. A browser is checked even with a token, which a proxy may have added.
         if !isFromPage, let token = bearerToken(request) {
-            return tokens?.principal(token) == nil ? .invalidToken : nil
+            return tokens?.principal(token) == nil ? Problem.invalidToken.response : nil
         }
         guard let origin = request.headers["origin"], origin.lowercased().hasSuffix("://" + host) else {
-            return Problem(403, "a \(request.method) request must send this server's own address in its Origin header")
+            return refuse(request, .origin(request.headers["origin"], host: host))
         }
         return nil
+    }
+
+    private func refuse(_ request: HTTPRequest, _ refusal: AddressRefusal) -> HTTPResponse {
+        onRefusal(refusal.advice)
+        return refusal.response(to: request)
     }
 
     private static func name(ofHost host: String) -> String {
