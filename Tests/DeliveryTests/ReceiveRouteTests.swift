@@ -113,7 +113,8 @@ import Webhooks
         let (basic, key) = ("MDEyMzQ1Njc4OS9hYmNkZWY6", #""writeKey" : "0123456789\/abcdef""#)
         #expect(send(#"{"batch":[{"a":1},{}]}"#, basic: basic) == [#"{"a":1}"#, "{}"])
         #expect(send(#"{"batch":[{\#(key)}],\#(key)}"#) == [#"{"writeKey" : ""}"#])
-        #expect(send(#"{"batch":[{"a":NaN}],\#(key)}"#) == [#"{"batch":[{"a":NaN}],"writeKey" : ""}"#])
+        #expect(send(#"{"batch":[{"a":NaN}],\#(key)}"#) == [#"{"a":NaN}"#])
+        #expect(send(#"{"batch":[{"a":1],\#(key)}"#) == [#"{"batch":[{"a":1],"writeKey" : ""}"#])
         #expect(send(#"{"batch":[]}"#, basic: basic) == ["ping"])
         for wrong in ["Og==", "MDEyMzQ1Njc4OS9hYmNkZTo="] { #expect(send("{}", basic: wrong) == ["forged"]) }
         for wrong in [#"{"writeKey":""}"#, #"{"writeKey":"0\"#, #"{\#(key),"writeKey":"a"}"#] {
