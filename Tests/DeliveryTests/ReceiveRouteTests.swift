@@ -124,6 +124,16 @@ import Webhooks
         #expect(send(#"{"batch":[\#(calls)]}"#, basic: basic) == ["too_large"])
     }
 
+    @Test(arguments: ["NaN", "-Infinity", #""Mug \ud83d""#, "1e999", "\"a\nb\"", #""\"],\\""#, #"{"batch":[1,2]}"#])
+    func anOddValueStaysInItsOwnRecord(value: String) throws {
+        let route = try route(.bearer)
+        let calls = [Self.body, #"{"a":\#(value)}"#, "{}"]
+        let list = calls.joined(separator: " , ")
+        #expect(post(route, body: "[\(list)]") == calls)
+        let batch = #"{"context":\#(value), "batch" : [\#(list),null],"writeKey":"\#(Self.secret)"}"#
+        #expect(post(route, body: batch, isSigned: false) == calls + ["null"])
+    }
+
     @Test func onlyATrackersRouteTakesWriteKeys() throws {
         let body = #"{"writeKey":"\#(Self.secret)"}"#
         #expect(post(try route(.stripe), body: body, isSigned: false) == ["unsigned"])
@@ -137,7 +147,9 @@ import Webhooks
         let item = #"{"a": ["}\"\u00e9", 1.10]}"#
         #expect(post(splitting, body: "\n[ \(item), {}]\n") == [item, "{}"])
         #expect(post(splitting, body: "[]") == ["ping"])
-        for whole in ["[{},", "[1,{}]", ""] { #expect(post(splitting, body: whole) == [whole]) }
+        for whole in ["[{},", "[1,{}]", "", "[", "[{}],[{}]", #"[{},{"a}]"#] {
+            #expect(post(splitting, body: whole) == [whole])
+        }
         #expect(post(try route(.bearer, input: "each: '/*'"), body: "[{},{}]") == ["[{},{}]"])
     }
 

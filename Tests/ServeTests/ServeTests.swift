@@ -27,6 +27,7 @@ import Testing
     @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
 
     @Test func problemsAppearWhereverTheHealthIsShown() throws { try run("health") }
+    @Test func oddCallsAndCompressedRequestsCostNoOrder() throws { try run("batches") }
     @Test func oneInboxGetsACampaignOnce() throws { try run("inboxes") }
     @Test func undoRestoresDespiteKillsAndAPauseFreesTheCap() throws { try run("undo") }
     @Test func undoOfRandomRulesAgreesWithTheOracle() throws { try run("random_undo") }

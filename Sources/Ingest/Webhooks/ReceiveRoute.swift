@@ -47,7 +47,7 @@ package struct ReceiveRoute: Sendable {
             && TrackerRequest.paths.contains { requested == base + $0 || requested == path && path.hasSuffix($0) }
     }
 
-    /// Decides what becomes of a request. Header names must be lowercase, and `now` is in ms. The body is parsed only
+    /// Decides what becomes of a request. Header names must be lowercase, and `now` is in ms. The body is split only
     /// once it is known to be authentic.
     package func verify(headers: [String: String], body: [UInt8], now: Int64) -> Outcome {
         // WooCommerce tests a new webhook with an unsigned form.
@@ -68,10 +68,7 @@ package struct ReceiveRoute: Sendable {
         let body = unpacked ?? sent
         let tracker = kind.acceptsWriteKeys ? TrackerRequest(headers: headers, body: body) : nil
         if let tracker, keys.contains(where: { Kind.isListed($0, in: tracker.writeKeys) }) {
-            // The mapping would reject a whole batch because of one unusable call.
-            return try objects(in: tracker.body, limit: TrackerRequest.maxCalls) {
-                $0.member("batch") ?? (splitsArrays ? $0 : nil)
-            }
+            return try split(tracker.body, isFromLibrary: true)
         }
         var refusal = kind.refusal(headers: headers, body: sent, keys: keys, now: now)
         // The signature may have been made before the body was compressed.
@@ -79,18 +76,20 @@ package struct ReceiveRoute: Sendable {
             refusal = kind.refusal(headers: headers, body: unpacked, keys: keys, now: now)
         }
         if let refusal { throw refusal == .unsigned && tracker?.writeKeys.isEmpty == false ? .forged : refusal }
-        guard splitsArrays, body.first(where: { $0 > UInt8(ascii: " ") }) == UInt8(ascii: "[") else { return [body] }
-        return try objects(in: body, limit: isLimitedToClicks ? TrackerRequest.maxCalls : .max) { $0 }
+        return try split(body, isFromLibrary: false)
     }
 
-    /// Returns the source text of each element if `list` finds an array of objects, and otherwise the whole body.
-    private func objects(in body: [UInt8], limit: Int, list: (Node) -> Node?) throws(Refusal) -> [[UInt8]] {
-        let values = Document.reading(body) { root -> Result<[[UInt8]], Refusal> in
-            guard let array = list(root), array.isArray, array.children.allSatisfy(\.isObject)
-            else { return .success([body]) }
-            if array.children.count(where: { _ in true }) > limit { return .failure(.tooLarge) }
-            return .success(array.children.map { Array($0.bytes) })
-        }
-        return try (values ?? .success([body])).get()
+    /// Returns the text of each call in a library's batch, or of each object in an array, and otherwise the whole body.
+    /// The mapping rejects a record as a whole, so an unusable call must not share its record with others.
+    private func split(_ body: [UInt8], isFromLibrary: Bool) throws(Refusal) -> [[UInt8]] {
+        guard isFromLibrary || splitsArrays else { return [body] }
+        let root = JSONOutline(body[...])
+        let batch = isFromLibrary ? root.member("batch") : nil
+        let list = batch ?? (splitsArrays ? root : nil)
+        guard let calls = list?.elements(atMost: TrackerRequest.maxCalls + 1),
+            batch != nil || calls.allSatisfy(\.isObject)
+        else { return [body] }
+        if calls.count > TrackerRequest.maxCalls { throw .tooLarge }
+        return calls.map { Array($0.bytes) }
     }
 }
