@@ -4,18 +4,22 @@ import CZlib
 extension ReceiveRoute {
     /// The size at which RudderStack's Python library closes a batch.
     package static let maxUnpackedBytes = 4 << 20
+    /// How many times its own size a body may unpack to while its route is throttled.
+    static let throttledRatio = 32
 
     /// Returns nil if the body is not compressed. The header alone does not decide that, because some senders put a
     /// character set there, and a proxy may have unpacked the body already.
-    static func unpacked(_ body: [UInt8], encoding: String?) throws(Refusal) -> [UInt8]? {
+    static func unpacked(_ body: [UInt8], encoding: String?, isThrottled: Bool) throws(Refusal) -> [UInt8]? {
         let encoding = encoding?.lowercased() ?? ""
         if ["br", "compress", "deflate", "zstd"].contains(encoding) { throw .unsupportedEncoding }
         guard encoding.hasSuffix("gzip"), body.starts(with: [0x1F, 0x8B]) else { return nil }
+        let limit = isThrottled ? min(body.count * throttledRatio, maxUnpackedBytes) : maxUnpackedBytes
         // zlib stops when this buffer is full, and the pages that it does not reach cost nothing.
-        let output = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: maxUnpackedBytes + 1)
+        let output = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: limit + 1)
         defer { output.deallocate() }
         let (count, isComplete) = body.withUnsafeBufferPointer { unpack($0, into: output) }
         if count > maxUnpackedBytes { throw .tooLarge }
+        if count > limit { throw .throttled }
         guard isComplete else { throw .badEncoding }
         return Array(output[..<count])
     }

@@ -8,7 +8,7 @@ extension ReceiveRoute {
     }
 
     package enum Refusal: String, CaseIterable, Error {
-        case unsigned, forged, expired
+        case unsigned, forged, expired, throttled
         case forgedBatch = "forged_batch"
         case badEncoding = "bad_encoding"
         case tooLarge = "too_large"
@@ -20,6 +20,7 @@ extension ReceiveRoute {
             case .badEncoding: 400
             case .tooLarge: 413
             case .unsupportedEncoding: 415
+            case .throttled: 429
             }
         }
 
@@ -37,6 +38,8 @@ extension ReceiveRoute {
                 "the body unpacks to more than \(ReceiveRoute.maxUnpackedBytes) bytes, or has more than "
                     + "\(TrackerRequest.maxCalls) calls: send smaller batches"
             case .unsupportedEncoding: "the body must be compressed with gzip, or not at all"
+            case .throttled:
+                "too many highly compressed requests are arriving: send this one again, or without compression"
             }
         }
     }

@@ -48,12 +48,19 @@ package struct ReceiveRoute: Sendable {
     }
 
     /// Decides what becomes of a request. Header names must be lowercase, and `now` is in ms. The body is split only
-    /// once it is known to be authentic.
-    package func verify(headers: [String: String], body: [UInt8], now: Int64) -> Outcome {
+    /// once it is known to be authentic. With `isThrottled`, a request is refused if it costs far more than its size.
+    package func verify(headers: [String: String], body: [UInt8], now: Int64, isThrottled: Bool = false) -> Outcome {
         // WooCommerce tests a new webhook with an unsigned form.
         if kind == .woocommerce && body.count < 32 && body.starts(with: "webhook_id=".utf8) { return .ping }
         let values: [[UInt8]]
-        do { values = try authenticValues(headers: headers, body: body, now: now) } catch { return .refused(error) }
+        do throws(Refusal) {
+            let unpacked = try Self.unpacked(body, encoding: headers["content-encoding"], isThrottled: isThrottled)
+            values = try authenticValues(headers: headers, sent: body, unpacked: unpacked, now: now)
+            // Storing a record costs more than unpacking it, so compression must not multiply the records.
+            if isThrottled && unpacked != nil && values.count * TrackerRequest.minCallBytes > body.count {
+                return .refused(.throttled)
+            }
+        } catch { return .refused(error) }
         var kept = keptHeaders.compactMap { names in
             Kind.header(names.request, in: headers).map { (name: names.record, value: $0) }
         }
@@ -61,13 +68,20 @@ package struct ReceiveRoute: Sendable {
         return values.isEmpty ? .ping : .records(values.map { Record(value: $0, headers: kept) })
     }
 
-    private func authenticValues(headers: [String: String], body sent: [UInt8], now: Int64) throws(Refusal)
+    /// Returns whether a request proves, without being unpacked, that its sender has a secret that is not public.
+    package func trustsSender(headers: [String: String], body: [UInt8], now: Int64) -> Bool {
+        if isLimitedToClicks { return false }
+        if kind.acceptsWriteKeys && TrackerRequest(headers: headers, body: []).hasKey(among: keys) { return true }
+        return kind.refusal(headers: headers, body: body, keys: keys, now: now) == nil
+    }
+
+    private func authenticValues(headers: [String: String], sent: [UInt8], unpacked: [UInt8]?, now: Int64)
+        throws(Refusal)
         -> [[UInt8]]
     {
-        let unpacked = try Self.unpacked(sent, encoding: headers["content-encoding"])
         let body = unpacked ?? sent
         let tracker = kind.acceptsWriteKeys ? TrackerRequest(headers: headers, body: body) : nil
-        if let tracker, keys.contains(where: { Kind.isListed($0, in: tracker.writeKeys) }) {
+        if let tracker, tracker.hasKey(among: keys) {
             return try split(tracker.body, isFromLibrary: true)
         }
         var refusal = kind.refusal(headers: headers, body: sent, keys: keys, now: now)

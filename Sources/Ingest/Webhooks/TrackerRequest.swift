@@ -7,6 +7,7 @@ struct TrackerRequest {
     static let paths = ["/v1/batch", "/v1/import", "/v1/import/"]
     /// The most calls in one batch. The key may be public, and a call needs only three bytes.
     static let maxCalls = 10_000
+    static let minCallBytes = "{},".utf8.count
 
     /// At most one from the header and one from the body, so that a request cannot try many keys.
     let writeKeys: [[UInt8]]
@@ -25,6 +26,8 @@ struct TrackerRequest {
         let inBody = ranges.last.map { body[$0].filter { $0 != UInt8(ascii: "\\") } }
         writeKeys = [Self.basicUser(headers["authorization"]), inBody].compactMap { $0 }
     }
+
+    func hasKey(among keys: [[UInt8]]) -> Bool { keys.contains { ReceiveRoute.Kind.isListed($0, in: writeKeys) } }
 
     private static func basicUser(_ header: String?) -> [UInt8]? {
         guard let words = header?.split(separator: " "), words.count == 2, words[0].lowercased() == "basic",

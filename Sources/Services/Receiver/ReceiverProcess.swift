@@ -27,6 +27,7 @@ package final class ReceiverProcess {
     private var producer: (any ConfirmingSink)?
     /// If there is a spool, the producer writes to it, and `SpoolForwarder` writes to Kafka.
     private var spool: Spool?
+    private var throttle = UnpackThrottle()
     private var isStopping = false
     /// Limits the memory that strangers can fill with the bodies of unfinished requests.
     package var maxBufferedBytes = Int.max
@@ -182,7 +183,7 @@ package final class ReceiverProcess {
         }
         guard request.method == "POST" else { return respond(405, "wrong_method") }
         let now = TrustedClock.systemClocks().real
-        switch route.verify(headers: request.headers, body: request.body, now: now) {
+        switch throttle.verify(request, at: route, now: now) {
         case .ping: respond(200, "ping")
         case .refused(let refusal):
             logRefusal(refusal.advice, at: route.path)
