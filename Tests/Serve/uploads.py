@@ -109,6 +109,7 @@ def test_uploads_are_off_until_they_are_configured(shop: Shop) -> None:
 
 def test_limits_are_stated_and_refuse_before_any_byte(shop: Shop) -> None:
     shop.use_faulty_disk()
+    shop.environment["TMPDIR"] = str(shop.disk.path)
     start_with_uploads(shop)
     mei = Uploader(shop)
     limits = mei.call("GET", "")["limits"]
