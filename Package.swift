@@ -94,14 +94,15 @@ let package = Package(
         library("Support/TextIO", ["Model", "Disk"]),
         library("Support/Processes", ["CMemory", "CThread", "Model", "Threads", "TextIO"]),
         library("Support/Telemetry", ["CSystemd", "Model"]),
-        library("Support/HTTPServer", ["CMicroHTTPD", "CThread"]),
+        library("Support/HTTPServer", ["CMicroHTTPD", "CThread", "Disk"]),
         library("Support/HTTPClient", ["CCurl", "Model", "Threads"]),
 
         // Ingest: turns webhooks, records and files of any shape into native events.
         library("Ingest/Intake", ["CSimdJSON", "CSodium", "Model", "Codec"], optimised),
         library("Ingest/Webhooks", ["CCrypto", "CSodium", "CZlib", "Codec", "Intake"]),
         library(
-            "Ingest/Tables", ["CExpat", "CFreeXL", "CUchardet", "CZip", "CZlib", "Model", "Codec", "Intake"], optimised),
+            "Ingest/Tables", ["CExpat", "CFreeXL", "CUchardet", "CZip", "CZlib", "Model", "Codec", "Disk", "Intake"],
+            optimised),
         library("Ingest/Import", ["Model", "Codec", "Intake", "Tables"], optimised),
         library("Ingest/Registry", ["CCurl", "Model", "HTTPClient", "Intake"]),
 
@@ -187,9 +188,9 @@ let package = Package(
         library(
             "Operations/ImportSending",
             [
-                "Model", "Rules", "Engine", "Codec", "Threads", "TextIO", "Intake", "Tables", "Import", "Worker",
-                "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup", "Offline",
-                "Folders", "Topics", "DeadLetters", "Refits",
+                "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Intake", "Tables", "Import",
+                "Worker", "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup",
+                "Offline", "Folders", "Topics", "DeadLetters", "Refits",
             ]),
         library(
             "Operations/Setup",

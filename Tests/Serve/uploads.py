@@ -146,6 +146,26 @@ def test_limits_are_stated_and_refuse_before_any_byte(shop: Shop) -> None:
     expect_words(upload["problem"]["detail"], "too large when unpacked")
 
 
+def test_archives_need_room_in_the_temporary_folder(shop: Shop) -> None:
+    shop.use_faulty_disk()
+    shop.environment["TMPDIR"] = str(shop.disk.path)
+    shop.data = shop.folder / "data"
+    start_with_uploads(shop, data="data")
+    shop.disk.set_space(4_096, UNLIMITED)
+    mei = Uploader(shop)
+    upload = mei.read(mei.store({"week.csv.gz": gzip.compress(WEEK.encode() + b"\n" * 8_192)}))
+    expect(upload["state"], "failed")
+    expect_words(upload["problem"]["detail"], "too large when unpacked")
+
+
+def test_archives_and_pipes_are_copied_to_the_temporary_folder(shop: Shop) -> None:
+    shop.configure()
+    shop.environment["TMPDIR"] = str(shop.folder / "absent")
+    (shop.other_folder / "week.csv.gz").write_bytes(gzip.compress(WEEK.encode()))
+    for source in "week.csv.gz", "- < /dev/null":
+        expect_words(shop.rfmd(f"import {source}", status=None), f"temporary file in {shop.folder}/absent")
+
+
 def test_a_bomb_and_a_file_of_another_kind_fail_and_are_deleted(shop: Shop) -> None:
     start_with_uploads(shop)
     mei = Uploader(shop)

@@ -1,4 +1,5 @@
 // Gives `rfmd import` random access to an input file.
+import Disk
 import Glibc
 import Model
 import Tables
@@ -55,9 +56,10 @@ package final class DiskFile: ImportFile {
     deinit { close(descriptor) }
 
     private static func copyToTemporaryFile(_ source: Int32, _ name: String) throws(TextFailure) -> Int32 {
-        guard let file = tmpfile() else {
+        guard let file = TemporaryStorage.openFile() else {
+            let reason = String(cString: strerror(errno))
             throw TextFailure(
-                text: "cannot create a temporary file for '\(name)': \(String(cString: strerror(errno)))")
+                text: "cannot create a temporary file in \(TemporaryStorage.folder) for '\(name)': \(reason)")
         }
         defer { fclose(file) }
         let output = Output(descriptor: fileno(file), name: "a temporary file for '\(name)'")

@@ -1,5 +1,6 @@
 // An HTTP response, whose body is either complete or streamed in parts that are produced on demand.
 import CMicroHTTPD
+import Disk
 import Glibc
 
 package struct HTTPResponse: Sendable {
@@ -55,12 +56,12 @@ package struct HTTPResponse: Sendable {
     /// Buffers a streamed body in an unnamed temporary file, because the body may be too large for memory.
     private static func spool(_ next: () -> Part) throws(HTTPFailure) -> OpaquePointer? {
         func fileFailure() -> HTTPFailure {
-            HTTPFailure(
-                text:
-                    "cannot buffer the response for HTTP/1.0 in /tmp: \(String(cString: strerror(errno))); use HTTP/1.1"
+            let reason = String(cString: strerror(errno))
+            return HTTPFailure(
+                text: "cannot buffer the response for HTTP/1.0 in \(TemporaryStorage.folder): \(reason); use HTTP/1.1"
             )
         }
-        guard let file = tmpfile() else { throw fileFailure() }
+        guard let file = TemporaryStorage.openFile() else { throw fileFailure() }
         defer { fclose(file) }
         while true {
             switch next() {

@@ -1,4 +1,5 @@
 // Holds unpacked content in a file without a name, which disappears when it is closed or the process ends.
+import Disk
 import Glibc
 
 package final class TemporaryFile: ImportFile {
@@ -8,7 +9,7 @@ package final class TemporaryFile: ImportFile {
 
     /// `name` is the name of the content in messages.
     init(_ name: String) throws(Refusal) {
-        guard let file = tmpfile() else { throw TemporaryFile.failure(name) }
+        guard let file = TemporaryStorage.openFile() else { throw TemporaryFile.failure(name) }
         (self.name, self.file) = (name, file)
     }
 
@@ -37,6 +38,7 @@ package final class TemporaryFile: ImportFile {
     }
 
     private static func failure(_ name: String) -> Refusal {
-        Refusal("cannot unpack '\(name)' to a temporary file: \(String(cString: strerror(errno)))")
+        let reason = String(cString: strerror(errno))
+        return Refusal("cannot unpack '\(name)' to a temporary file in \(TemporaryStorage.folder): \(reason)")
     }
 }

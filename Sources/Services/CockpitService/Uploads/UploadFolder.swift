@@ -38,9 +38,13 @@ struct UploadFolder: Sendable {
             .diskFull, "the server's disk has \(free >> 20) MiB free, and this upload needs \(needed >> 20) MiB")
     }
 
-    /// How many bytes the import may unpack. Its temporary files are often on the same disk as this folder.
+    /// How many bytes the import may unpack to its temporary files. Only the shop's own disk needs the reserve.
     var unpackLimit: Int {
-        let room = Folder.freeBytes(at: path).map { Int($0 - Self.reserveBytes) } ?? .max
+        let temporary = TemporaryStorage.folder
+        var (own, other) = (stat(), stat())
+        let isOtherDisk = stat(path, &own) == 0 && stat(temporary, &other) == 0 && own.st_dev != other.st_dev
+        let reserve = isOtherDisk ? 0 : Self.reserveBytes
+        let room = Folder.freeBytes(at: temporary).map { Int($0 - reserve) } ?? .max
         return max(1, min(room, Limits.uploadUnpackedBytes))
     }
 
