@@ -132,6 +132,24 @@ grep -q "^Subject: Monthly report" /srv/rfmd/mail
 rm /usr/local/sbin/sendmail /etc/default/rfmd
 ok
 
+now="root can create the shop after the unit was started too early"
+systemctl stop rfmd-serve
+rm -r "$folder"
+mv /etc/default/rfmd-serve /test/defaults
+printf '[Service]\nPrivateNetwork=yes\n' > /etc/systemd/system/rfmd-serve.service.d/test.conf
+systemctl daemon-reload
+not systemctl start rfmd-serve 2> /dev/null
+owns_everything
+systemd-run --quiet --unit=rfmd-late -p PrivateNetwork=yes \
+    rfmd serve /root/orders.csv --config "$config" --currency EUR --zone Europe/Berlin
+within logged rfmd-late "Other commands find this shop"
+systemctl stop rfmd-late
+systemctl reset-failed rfmd-serve
+systemctl start rfmd-serve
+owns_everything
+mv /test/defaults /etc/default/rfmd-serve
+ok
+
 now="the unit takes over a shop that root has started in another folder"
 systemctl stop rfmd-serve
 rm -r "$folder"

@@ -55,6 +55,9 @@ extension Invocation {
         var folder = stat()
         guard geteuid() == 0, startsService, isForServeUnit, stat(ServeUnit.folder, &folder) == 0, folder.st_uid != 0
         else { return }
+        // A unit that was started too early has left a folder without a shop. Root takes it back to create one, because
+        // systemd gives a folder's contents to the service only if the folder itself has another owner.
+        if command == "serve" && access(configPath, F_OK) != 0 && chown(ServeUnit.folder, 0, 0) == 0 { return }
         let exit = failure("as root, this would leave files in \(ServeUnit.folder) that its service cannot use")
         NextStep("start the service", "systemctl start \(ServeUnit.name)").show()
         if !operands.isEmpty {
