@@ -168,6 +168,7 @@ extension BrokerTests {
 
             try reader.run("rfmd init")
             let written = try String(contentsOf: reader.folder.url("rfmd.yaml"), encoding: .utf8)
+                .replacing(/\nhttp: .*/, with: "\nhttp: { listen: \"127.0.0.1:\(try reservePort())\" }")
             _ = try reader.folder.write(
                 written.replacing("\ncockpit:\n", with: "\ncockpit:\n  listen: \"\(address)\"\n"), to: "rfmd.yaml")
             let daemon = try reader.start("rfmd run")

@@ -45,6 +45,7 @@ import Worker
         #expect(settings.snapshots.folder.value == "\(stem)-snapshots")
         #expect(settings.cockpit.folder.value == "\(stem)-cockpit")
         #expect(settings.deliver.folder.value == "\(stem)-deliver")
+        #expect(settings.listen?.value.hasPrefix("127.0.0.1:") == true)
     }
 
     @Test(arguments: ["shopify", "woocommerce", "stripe", "segment", "rudderstack"])

@@ -44,6 +44,8 @@ enum InitCommand {
         var createdTopic = false
         let file = try NewConfigurationFile(invocation.operands.first ?? NewConfigurationFile.defaultName)
         draft.state = file.state
+        // A configuration on standard output may be meant for another machine.
+        if file.path != nil { draft.port = ShopSetup.firstFreePort() }
         draft.exportedNames = try names(inExports: invocation.all("export"))
         if invocation.value("brokers") != nil {
             let sample = try TopicSample.read(configuration, createsTopic: invocation.flags.contains("create-topic"))

@@ -20,7 +20,7 @@ struct ShopSetup {
     var firstPort = ShopSetup.defaultPort
 
     static let input = "shop.events"
-    private static let defaultPort = 9469
+    private static let defaultPort = ConfigurationDraft.defaultPort
 
     /// Asks for what neither the options nor the exports say. Returns the exports, as the new shop reads them.
     static func writeConfiguration(_ invocation: Invocation, _ exports: ImportedFiles.Opened?) throws -> ImportedFiles?
@@ -47,7 +47,7 @@ struct ShopSetup {
     }
 
     /// Lets several shops run on one machine.
-    private static func firstFreePort() -> Int {
+    static func firstFreePort() -> Int {
         stride(from: defaultPort, to: defaultPort + 200, by: 10).first { first in
             (first...first + 4).allSatisfy { port in
                 ListenAddress("127.0.0.1:\(port)").flatMap { try? HTTPServer(at: $0) { _ in HTTPResponse(503, "") } }

@@ -24,10 +24,14 @@ package struct ConfigurationDraft {
     /// What the topic holds. It is nil if no broker was contacted.
     package var detection: FormatDetection?
     package var isCompacted = false
+    /// The port of `http.listen`.
+    package var port = ConfigurationDraft.defaultPort
     /// Whether the route for a vendor's --format receives opt-outs.
     package var receivesOptOuts = false
     /// The attributes and dimensions found in the --export files, or nil if that option was not given.
     package var exportedNames: PortraitSchema?
+
+    package static let defaultPort = 9469
 
     package init(
         brokers: String, topic: String, zone: String, chosenCurrency: String? = nil, chosenFormat: String? = nil,
@@ -129,7 +133,7 @@ package struct ConfigurationDraft {
         ]
         lines += [
             "", "# The daemon serves its metrics here, and 'rfmd status' needs them.",
-            "# http: { listen: \"127.0.0.1:9469\" }",
+            "http: { listen: \"127.0.0.1:\(port)\" }",
         ]
         if let state {
             lines += [
