@@ -186,7 +186,7 @@ def test_every_kind_of_destination_is_tested_first(shop: Shop) -> None:
     expect_words(shop.config.read_text(), "kind: klaviyo, contact: email", "email: contact")
     assert "could not be checked" not in shop.rfmd("validate")
     advice = shop.rfmd("add source bearer --name orders")
-    expect_words(advice, "no rule limits how often")
+    expect_words(advice, "no rule limits how often", " add destination klaviyo ")
     shop.shell(advice.partition("To set that, run:\n")[2].splitlines()[0])
     expect_words(shop.config.read_text(), "times: 2", "wait_for_orders: true")
     assert "no rule limits" not in shop.rfmd("validate")

@@ -72,16 +72,24 @@ enum AddCommand {
     private static func printAdvice(_ configuration: Configuration, _ invocation: Invocation) {
         for advice in configuration.advice {
             printError(configuration.text(of: [advice]))
-            if advice.settings.isEmpty { continue }
+            guard !advice.settings.isEmpty, let subject = arguments(forSubjectOf: advice) else { continue }
             let sets = advice.settings.flatMap {
                 ["--set", "\(advice.input == nil ? "top." : "")\($0.key)=\($0.value)"]
             }
-            // Any source can carry a setting of the whole file, and repeating a source sends no test.
-            let input = advice.input ?? configuration.settings.inputs[0]
-            let kind = SourceAddition.kinds.contains(input.formatName) ? input.formatName : "bearer"
-            let command = invocation.suggestedCommand(["add", "source", kind, "--topic", input.topic.value] + sets)
+            let command = invocation.suggestedCommand(["add"] + subject + sets)
             printError("To set that, run:\n  \(command)\n")
         }
+    }
+
+    /// Returns the arguments that repeat the source or the destination which the advice is about.
+    private static func arguments(forSubjectOf advice: Advice) -> [String]? {
+        if let destination = advice.destination {
+            let (kind, name) = (destination.kind.rawValue, destination.name.value)
+            return ["destination", kind] + (name == kind ? [] : ["--name", name])
+        }
+        guard let input = advice.input else { return nil }
+        let kind = SourceAddition.kinds.contains(input.formatName) ? input.formatName : "bearer"
+        return ["source", kind, "--topic", input.topic.value]
     }
 
     // MARK: Applying

@@ -16,16 +16,19 @@ package struct Advice {
     package var settings: [(key: String, value: String)] = []
     /// The input to which `settings` belong. It is nil if they belong to the top level.
     package var input: InputSettings?
+    /// The destination for whose sake the top level should have `settings`.
+    package var destination: DestinationSettings?
 
     package init(
         text: String, location: FileLocation, key: String, settings: [(key: String, value: String)] = [],
-        input: InputSettings? = nil
+        input: InputSettings? = nil, destination: DestinationSettings? = nil
     ) {
         self.text = text
         self.location = location
         self.key = key
         self.settings = settings
         self.input = input
+        self.destination = destination
     }
 }
 
@@ -87,7 +90,7 @@ extension Configuration {
         return [
             Advice(
                 text: message, location: destination.name.location, key: "contact",
-                settings: rules.map { ("contact.\($0)", $1) })
+                settings: rules.map { ("contact.\($0)", $1) }, destination: destination)
         ]
     }
 
