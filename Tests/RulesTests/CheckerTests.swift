@@ -14,8 +14,13 @@ import Testing
         expectProblem("!§recency < 3", "'!' needs a condition, but this is a number")
         expectProblem("-§true", "'-' needs a number, but this is a condition")
         expectProblem("-§tier == 'lost'", "'-' needs a number, but this is a string")
-        expectProblem("recency §< 3d", "'<' needs two values of the same type, but these are a number and a duration")
-        expectProblem("idle §>= 3", "'>=' needs two values of the same type, but these are a duration and a number")
+        expectProblem(
+            "recency §< 3d",
+            "'<' needs two values of the same type, but these are a number and a duration: 'recency' counts days, so write 3"
+        )
+        expectProblem(
+            "idle §>= 3",
+            "'>=' needs two values of the same type, but these are a duration and a number: add a unit, as in 3d")
         expectProblem(
             "spend_total §> orders_total",
             "'>' needs two values of the same type, but these are an amount of money and a number")

@@ -34,7 +34,7 @@ extension SettingsLoader {
 
     private static func playbook(_ section: inout Section, _ name: Located<String>) -> PlaybookSettings {
         var playbook = PlaybookSettings(name: name, trigger: trigger(&section))
-        checkName(name, section.problems)
+        checkName(name, section.problems, label: "Spring sale")
         playbook.label =
             section.checked("label") { $0.isCampaignName ? nil : "expected \(String.campaignNameRule)" }?.value
         playbook.wait = section.duration("wait", in: delayRange)

@@ -239,7 +239,7 @@ extension SettingsLoader {
             let (rank, isLost) = (rung.integer("rank", in: 1...items.count), rung.flag("lost"))
             guard let rungName = rung.required("name", at: item.location) else { continue }
             rung.finish()
-            checkName(rungName, problems)
+            checkName(rungName, problems, label: "{ en: Gold, zh: 金卡 }")
             if index == items.count - 1, let when {
                 problems.add(
                     at: when,
@@ -331,13 +331,15 @@ extension SettingsLoader {
     }
 
     /// Restricts the characters and the length of a name, because names appear in topics, rules and events.
-    static func checkName(_ name: Located<String>, _ problems: Problems) {
+    /// `label` is an example of the key of that name, if the entry has one.
+    static func checkName(_ name: Located<String>, _ problems: Problems, label: String? = nil) {
         let hasValidCharacters = name.value.utf8.allSatisfy {
             ($0 >= 0x61 && $0 <= 0x7A) || ($0 >= 0x41 && $0 <= 0x5A) || ($0 >= 0x30 && $0 <= 0x39) || $0 == 0x5F
                 || $0 == 0x2D
         }
         if !hasValidCharacters || name.value.utf8.count > 64 {
-            problems.add(at: name, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'")
+            let hint = label.map { ". Put the text that people see into 'label', as in label: \($0)" } ?? ""
+            problems.add(at: name, "a name must consist of at most 64 letters (a-z), digits, '_' and '-'\(hint)")
         }
     }
 }

@@ -316,6 +316,7 @@ extension Parser {
             throw RuleProblem(
                 offset: offset,
                 message: "'\(symbol)' needs two values of the same type, but these are \(describeOperands(left, right))"
+                    + (unitHint(for: b, comparedWith: a) ?? unitHint(for: a, comparedWith: b) ?? "")
             )
         }
         guard a.type != .boolean else {
@@ -352,6 +353,16 @@ extension Parser {
             node.wideLimbs = wideLimbs(for: node)
         }
         return append(node)
+    }
+
+    /// Says how to write a constant that has a unit too many or too few, as in `recency > 30d` and `idle > 30`.
+    private func unitHint(for threshold: Node, comparedWith other: Node) -> String? {
+        guard threshold.kind == .constant, threshold.constant.denominator == 1 else { return nil }
+        let (value, day) = (threshold.constant.numerator, Int128(CivilTime.millisecondsPerDay))
+        if threshold.type == .number && other.type == .duration { return ": add a unit, as in \(value)d" }
+        guard threshold.type == .duration, other.kind == .feature, other.feature == .recency else { return nil }
+        let remedy = value % day == 0 ? "write \(value / day)" : "use 'since_order'"
+        return ": 'recency' counts days, so \(remedy)"
     }
 
     /// Returns true if `since("cart")` is compared with `since_order` or with another `since(…)`. Both sides grow at

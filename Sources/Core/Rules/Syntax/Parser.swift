@@ -296,6 +296,11 @@ struct Parser {
         }
     }
 
+    /// The features that stand for the usual terms of RFM analysis.
+    private static let featuresByRFMTerm = [
+        "frequency": "orders(365d), orders_total or f_score", "monetary": "spend(365d), spend_total or m_score",
+    ]
+
     private mutating func parseName(_ name: String, offset: Int) throws(RuleProblem) -> Int32 {
         if name == "true" || name == "false" {
             return append(Node(name == "true" ? .always : .never, .boolean, offset: offset))
@@ -322,6 +327,7 @@ struct Parser {
                 Feature.names + Parser.fitValueNames + scope.ladders.map(\.name)
                 + (scope.decided == nil ? [] : ["warned"]) + scope.portraitNames
             var hint = Parser.suggestion(for: name, among: names) ?? "if you meant a string, put it in quotes."
+            if let features = Parser.featuresByRFMTerm[name.lowercased()] { hint = "write \(features)." }
             if scope.schema.field(ofAttribute: name) != nil { hint = "did you mean 'customer.\(name)'?" }
             if scope.schema.dimensions.contains(name) || name == "hour" || name == "weekday" {
                 hint = "it describes an order, so use it in a filter, as in orders(90d, \(name) == …) > 0."
