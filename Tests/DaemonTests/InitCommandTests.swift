@@ -48,6 +48,15 @@ import Worker
         #expect(settings.listen?.value.hasPrefix("127.0.0.1:") == true)
     }
 
+    @Test(arguments: ["query", "fit", "backtest"]) func aBrokerThatIsDownIsNamedAtOnce(command: String) throws {
+        let (path, broker) = (folder.url("down.yaml").path, "127.0.0.1:\(try reservePort())")
+        try #require(try rfmd("init", path).status == 0)
+        let text = try String(contentsOfFile: path, encoding: .utf8)
+        _ = try folder.write(text.replacing("localhost:9092", with: broker), to: "down.yaml")
+        let result = try rfmd(command, "--config", path)
+        #expect(result.status == 1 && result.errorText.contains("cannot connect to \(broker)"), "\(result.errorText)")
+    }
+
     @Test(arguments: ["shopify", "woocommerce", "stripe", "segment", "rudderstack"])
     func aVendorsFormatGetsARouteWhoseSecretOnlyTheReceiverNeeds(format: String) throws {
         let path = folder.url("shop.yaml").path

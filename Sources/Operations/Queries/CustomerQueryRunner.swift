@@ -8,9 +8,11 @@ import History
 import Intake
 import Model
 import Reporting
+import Settings
 import Telemetry
 import TextIO
 import Threads
+import Topics
 import Worker
 
 package final class CustomerQueryRunner {
@@ -119,6 +121,11 @@ package final class CustomerQueryRunner {
         if let local { return local.cockpit }
         guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
+        let settings = configuration.settings
+        if settings.hasRemoteTopics, let reason = BrokerProbe.failure(settings.kafka.bootstrap) {
+            throw TextFailure(
+                text: "\(live.client.unreachableReason), and rfmd cannot connect to \(settings.address): \(reason)")
+        }
         live.reporter.notice(
             "\(live.client.unreachableReason): loading the state from the snapshots and the journal, which may take a while\n"
         )

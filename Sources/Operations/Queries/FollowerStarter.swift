@@ -1,6 +1,8 @@
 // Starts the followers, the threads that keep a read-only copy of the daemon's state. They can start only once the
 // daemon has created the journal, the topic of committed batches that they replay.
 import Config
+import Model
+import Offline
 import Reporting
 import Telemetry
 import Threads
@@ -42,7 +44,7 @@ package final class FollowerStarter {
                     )
                 }
             } catch { shards.wait(for: error.text) }
-        } catch { shards.wait(for: setup.client.terms.clusterDetail("no response from the brokers: ") + error.text) }
+        } catch { shards.wait(for: setup.client.failure(error).text) }
         nextAttemptAt = TrustedClock.monotonic() + FollowerStarter.retryIntervalMilliseconds
     }
 }
