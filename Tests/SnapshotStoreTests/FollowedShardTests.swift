@@ -132,6 +132,15 @@ import Threads
         #expect(events == [])
     }
 
+    /// With one snapshot, a batch remains to be replayed, which the fake daemon has dated 5 ms after the epoch.
+    @Test(arguments: [1, 2]) func theLagWhileLoadingIsTheAgeOfTheNextBatch(snapshots: Int) throws {
+        _ = try follow(snapshotsToKeep: snapshots) { shard, _ in
+            _ = try shard.load()
+            let lag = try #require(shard.replayLagMilliseconds)
+            #expect(snapshots == 1 ? abs(TrustedClock().now() - lag) < 60_000 : lag == 0)
+        }
+    }
+
     /// Either the daemon or the follower has been upgraded, but not both, so their `Engine.revision` values differ. The
     /// follower retries until the other process is upgraded too, so each attempt must fail without the cost of loading
     /// a snapshot.

@@ -293,7 +293,15 @@ final class FollowedShard {
         if shard.applier.version.clockMode == .wall, let asOf = asOf(source) {
             return max(0, context.clock.now() - asOf)
         }
-        return millisecondsSinceCaughtUp
+        return replayLagMilliseconds
+    }
+
+    /// The lag of a shard whose own clock does not show it. Until replay has caught up for the first time, it is the age
+    /// of the oldest batch that is still to be applied.
+    var replayLagMilliseconds: Int64? {
+        guard let shard, caughtUpAt == .min else { return millisecondsSinceCaughtUp }
+        guard let slice = (shard.replayQueue.first ?? pendingRecords.first)?.slices.first else { return 0 }
+        return max(0, context.clock.now() - slice.wallTime)
     }
 
     /// The time since replay last caught up with the journal, in ms, or nil if the state is not loaded.
