@@ -148,11 +148,11 @@ import Worker
     }
     #endif
 
-    @Test func aFailedOrderOutweighsNoPaymentUnlessItWasPaid() throws {
+    @Test func aFailedOrderOutweighsNoPayment() throws {
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
         let updates = [5, 200].map { S.order(status: "failed", charge: "", updated: $0) }
         try expect(updates + [S.charge()], ["7 2 4795"], first: [earlier])
-        try expect([S.order(), updates[1], S.charge()], ["7 1 500"], first: [earlier])
+        try expect([S.order(), updates[1], S.charge()], ["7 2 4795"], first: [earlier])
     }
 
     #if SLOW_TESTS
