@@ -148,6 +148,14 @@ import Worker
     }
     #endif
 
+    @Test(arguments: [("failed", "42.95", "7 2 4795"), ("cancelled", "0", "7 1 500")])
+    func theStatusTellsAFailureFromACancellation(status: String, total: String, customer: String) throws {
+        let shop = "{ topic: shop, format: woocommerce, events: [{ type: order, fields: { amount: /total } }] }"
+        try expect(
+            [S.order(), S.order(total: total, status: status, updated: 200), S.charge()], [customer],
+            S(inputs: [shop, S().inputs[1]]), first: [S.order(1, number: "1", total: "5.00", charge: "")])
+    }
+
     @Test func aFailedOrderOutweighsNoPayment() throws {
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
         let updates = [5, 200].map { S.order(status: "failed", charge: "", updated: $0) }

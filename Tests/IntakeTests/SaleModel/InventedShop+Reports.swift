@@ -65,7 +65,9 @@ extension InventedShop {
             }
             story += [(paid, .charge()), (paid + 2, .order(.processing, isCharged: true)), (paid + 4, .purchase)]
             if sale.fate != .paidThenCancelled && random.one(in: 2) {
-                story.append((Self.day, .order(.completed, isCharged: true)))
+                // The late notice of the declined card makes the shop mark the paid order as failed.
+                let isNoticeLate = sale.fate == .failedThenPaid && sale.number.isMultiple(of: 2)
+                story.append((Self.day, .order(isNoticeLate ? .failed : .completed, isCharged: true)))
             }
         }
         return story + ending(of: sale)

@@ -5,6 +5,7 @@ import Model
 
 extension RecordMapper {
     private static let maxNamesPerRecord = 8
+    private static let failureStatuses = ["*fail*", "*declined*", "*失败*"].map { TextPattern($0) }
 
     /// Returns the id of the item's order. An order that was imported under its number keeps that number as its id.
     func orderID(_ rule: MappingRule) throws(Rejection) -> Range<Int>? {
@@ -85,11 +86,15 @@ extension RecordMapper {
             report.updatedAt = updatedAt ?? max(occurredAt, view.record.defaultUpdateTime ?? view.record.timestamp)
         }
         addMoney(amounts, to: &report, rule, eventID: eventID)
-        // A free or a deleted order is gone without an amount too, but not by its own status.
-        report.hasFailed =
-            report.status == .gone && report.amount == 0 && deletionMark == nil && (try? fields.status(rule)) == "gone"
+        report.hasFailed = report.status == .gone && policy.role == .shop && statesFailure(rule)
         describeBuyer(Array(fields.bytes(customer)), in: &report, rule, policy)
         return report
+    }
+
+    /// Returns true if the source's own word for the order's status is that of a failed payment.
+    private func statesFailure(_ rule: MappingRule) -> Bool {
+        guard let path = (try? fields.statusAndPath(rule))?.path, let status = fields.scalar(path) else { return false }
+        return Self.failureStatuses.contains { $0.matches(status.bytes) }
     }
 
     private func addMoney(

@@ -60,9 +60,9 @@ package struct Sale: Equatable, Sendable {
     }
 
     /// Returns true if a source of that role has seen the sale succeed after `report` called it off. A shop may report
-    /// a failed order again at any time, so its time says nothing unless the order was paid before.
+    /// a failure at any time, even after the payment, because the notice of a declined card can reach it late.
     private func isRetried(_ report: SaleReport, by role: SaleRole) -> Bool {
-        let since = report.role == .shop && report.hasFailed && report.earlierAmount == 0 ? .min : report.updatedAt
+        let since = report.role == .shop && report.hasFailed ? .min : report.updatedAt
         return reports.contains { $0.role == role && $0.status == .counts && $0.occurredAt > since }
     }
 

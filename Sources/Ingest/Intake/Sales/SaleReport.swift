@@ -43,8 +43,7 @@ package struct SaleReport: Equatable, Sendable {
     var hasRepeatBuyer = false
     /// True for a payment that names no buyer.
     package var isAnonymous = false
-    /// True if the order's payment failed. An export says so in its status, and keeps the amount. A live record calls
-    /// the order gone and gives no amount, as WooCommerce's format does for a declined card.
+    /// True if the order's status says that its payment failed, and not that somebody cancelled it.
     package var hasFailed = false
     /// True if the sale must not count on the strength of this report.
     package var isWaiting = false
