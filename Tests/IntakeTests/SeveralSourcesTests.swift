@@ -111,6 +111,13 @@ import Worker
     }
     #endif
 
+    @Test(arguments: ["Order", "OrderIdentity"]) func aGlobalIDNamesItsOrder(type: String) throws {
+        let id = "gid://shopify/\(type)/600195"
+        try expect([S.order(), S.tracked(order: id)], ["7 1 4295"], peak: 1)
+        try expect([S.order(), S.tracked(order: id), S.tracked(order: "600195", at: 16)], ["7 1 4295"])
+        try expect([S.order(charge: ""), S.charge(number: id)], ["7 1 4295"], peak: 1)
+    }
+
     @Test func aPaymentCountsWhileItsOrderIsMissing() throws {
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
         try expect([earlier, S.charge(), S.tracked(total: "42.95")], ["7 2 4795"], peak: 2)

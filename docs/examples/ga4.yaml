@@ -1,4 +1,5 @@
 # Google Analytics 4 events, as exported to BigQuery. Copy this file, adapt it, and set the input's format to its path.
+source: { role: tracker }
 events:
   # Rejects a purchase without a transaction id, because each reload of the thank-you page would count as a new order.
   # The type `order` achieves this: it requires an order id, whereas `purchase` does not.

@@ -1,5 +1,6 @@
 # PostHog events, as PostHog writes them to Kafka. Each shop chooses its own names for purchase and refund events.
 # Copy this file, put in your names, and set the input's format to its path.
+source: { role: tracker }
 events:
   - type: purchase
     when: { /event: order completed }

@@ -1,5 +1,6 @@
 # Snowplow enriched events in JSON, from the e-commerce plugin or the older transaction events.
 # Copy this file, and set the input's format to its path.
+source: { role: tracker }
 events:
   - type: purchase
     when: { /unstruct_event_com_snowplowanalytics_snowplow_ecommerce_snowplow_ecommerce_action_1/type: transaction }

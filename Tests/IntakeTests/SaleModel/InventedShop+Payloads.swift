@@ -92,7 +92,9 @@ extension InventedShop {
     }
 
     private func call(_ event: String, _ sale: Sale, cents: Int, at time: Int) -> String {
-        let name = trackedName == .id ? "\(sale.id)" : (trackedName == .number ? "" : "#") + "\(sale.number)"
+        let prefixes = platform == .shopify ? ["", "gid://shopify/Order/", "gid://shopify/OrderIdentity/"] : [""]
+        let id = "\(prefixes[sale.number % prefixes.count])\(sale.id)"
+        let name = trackedName == .id ? id : (trackedName == .number ? "" : "#") + "\(sale.number)"
         let account = sale.buyer.isIdentified && !sale.isAsGuest ? sale.buyer.account : nil
         return """
             {"type":"track","event":"\(event)","messageId":"m\(sale.number)-\(time)","userId":\(quoted(account)),\

@@ -74,7 +74,9 @@ package struct Sale: Equatable, Sendable {
     }
 
     private static func excludes(_ a: SaleReport, _ b: SaleReport) -> Bool {
-        a.role == b.role && (a.role == .shop || a.role == .tracker && a.shop == b.shop && a.status == b.status)
+        guard a.role == .tracker && b.role == .tracker else { return a.role == .shop && b.role == .shop }
+        // A page and a server may report one purchase to the same tracker, and spell its id differently.
+        return a.shop == b.shop && a.status == b.status && SaleReport.plain(a.id) != SaleReport.plain(b.id)
     }
 
     /// Returns true if a new report must not make the sale count. Nobody can replace an order whose state is unknown.

@@ -29,9 +29,13 @@ extension SaleReport {
     /// A column of an export that seems to hold ids may hold numbers.
     private var possibleNumbers: [String] { numbers.isEmpty ? [ownID] : numbers }
 
-    /// Returns a number without the `#` that only some sources put before it.
+    /// What only some sources put before an order's number or id. Shopify's web pixel gives trackers a global id.
+    private static let optionalPrefixes = ["#", "gid://shopify/Order/", "gid://shopify/OrderIdentity/"]
+
+    /// Returns an order's number or id in the form that all sources share.
     package static func plain(_ number: String) -> String {
-        number.hasPrefix("#") && number.utf8.count > 1 ? String(number.dropFirst()) : number
+        let prefix = optionalPrefixes.first { number.hasPrefix($0) && number != $0 }
+        return prefix.map { String(number.dropFirst($0.count)) } ?? number
     }
 
     /// Returns what is appended to a reused order number.
