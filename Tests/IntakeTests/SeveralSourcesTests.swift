@@ -118,6 +118,14 @@ import Worker
         try expect([S.order(charge: ""), S.charge(number: id)], ["7 1 4295"], peak: 1)
     }
 
+    @Test func aTrackersTotalIsRounded() throws {
+        let refund = S.tracked("Order Refunded", total: "1.1781", at: 900)
+        for total in ["13.0781", "13.078099999999999", "13.078", #""13.0781""#] {
+            try expect([refund], ["cookie 1 1190"], first: [S.tracked(total: total)])
+        }
+        #expect(try S().replay([[S.tracked(total: #""1.299""#)]]).first?.rejected == 1)
+    }
+
     @Test func aPaymentCountsWhileItsOrderIsMissing() throws {
         let earlier = S.order(1, number: "1", total: "5.00", charge: "")
         try expect([earlier, S.charge(), S.tracked(total: "42.95")], ["7 2 4795"], peak: 2)

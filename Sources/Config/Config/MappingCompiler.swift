@@ -59,6 +59,7 @@ final class MappingCompiler {
         let traits = intake.format?.traits
         mapping.hasLocalConnectTimestamps = traits?.hasLocalTimestamps == true && compiler.zone != nil
         mapping.dateZone = calendar
+        mapping.isTracker = input.isTracker
         mapping.hasPreviousRows = traits?.envelope == .debezium
         mapping.hasPreviousAttributes = traits?.envelope == .stripe
         let hasRows = traits?.role == .database

@@ -10,6 +10,7 @@ final class FieldReader {
     let view: RecordView
     let money: MoneyRules
     let dateZone: ZoneTable
+    let roundsAmounts: Bool
     private let hasLocalConnectTimestamps: Bool
     private let ignoredIDs: [TextPattern]
     /// Holds the ids and amounts of the record's events.
@@ -23,6 +24,7 @@ final class FieldReader {
         (self.view, item) = (view, view.nullValue)
         (money, dateZone) = (mapping.money, mapping.dateZone)
         hasLocalConnectTimestamps = mapping.hasLocalConnectTimestamps
+        roundsAmounts = mapping.isTracker
         ignoredIDs = mapping.identity?.ignored ?? []
     }
 

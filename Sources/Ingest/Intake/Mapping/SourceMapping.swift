@@ -226,6 +226,8 @@ package struct SourceMapping: Sendable {
     package var movesOrders = false
     /// The input's part in sales that other inputs report too. It is nil if the input takes no part in them.
     package var sales: SalePolicy?
+    /// True if the records are a tracker's calls, even if the input takes no part in other inputs' sales.
+    package var isTracker = false
     /// True if erase requests are accepted. Otherwise they are rejected.
     package var erases = false
     /// True if feedback is read only because a consent is declared.
