@@ -116,6 +116,22 @@ import Testing
         #expect(shop.subscriber.view["a"]?["tier"] == "bronze")
     }
 
+    @Test func correctionsWaitForTheImportAcrossRestarts() throws {
+        let history = orders("a", on: 0, 0.1, 0.2)
+        play(history, until: 0.5)
+        try shop.recount(on: 0.5)
+        shop.engine.awaitImport()
+        try shop.load(shop.snapshot())
+        #expect(!shop.engine.isAwaitingImport && shop.engine.gapEnd == CatchUpShop.time(0.5))
+        shop.engine.hasReadGap = true
+        shop.run(.wait, on: 0.5)
+        try shop.load(shop.snapshot())
+        #expect(shop.engine.isAwaitingImport && shop.engine.gapEnd == CatchUpShop.time(1.5))
+        try replay(history)
+        shop.endCatchUp(on: 1.5)
+        #expect(!shop.engine.isCatchingUp && shop.news == [])
+    }
+
     @Test func onlyAMergeThatSubscribersMissedIsAnnounced() throws {
         let known: History = [(.leave("old", into: "b"), 0.5), (.join("b"), 0.6)]
         let history = orders("old", on: 0) + orders("guest", on: 0.1) + orders("b", on: 0.2) + known

@@ -148,6 +148,10 @@ package struct Recount {
             reporter.result(
                 "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
             )
+            guard correctsSubscribers else { return }
+            reporter.result(
+                "If there were such orders, import them within 24 hours. Events and actions wait until 10 minutes after that import, or until the 24 hours have passed.\n"
+            )
         }
     }
 

@@ -73,6 +73,7 @@ struct RecountSaving {
         options.acceptsLoss = acceptsLoss
         var backup = RecountBackup(
             of: source.manifest, version: edited.version.with(fit), erased: erased, options, ports)
+        backup.deletesImports = !keepsOrders && !configuration.sources.isEmpty
         let orders = keepsOrders ? try KeptOrders(edited, source.manifest, live, erased) : nil
         if let orders {
             try orders.prepare(source.path, completeSince: inputs.completeSince, acceptsLoss: acceptsLoss)

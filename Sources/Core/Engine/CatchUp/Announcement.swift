@@ -7,7 +7,8 @@ package struct Announcement {
     package var name: String
     /// The new rung, the severity, the arm, the reason for a skip, or the kind of feedback.
     package var value: String
-    /// The event's `raised_at`, `effective_at`, `triggered_at` or `occurred_at`, or 0.
+    /// The event's `raised_at`, `effective_at`, `triggered_at` or `occurred_at`, or 0. A rung that a recount takes
+    /// from the old state has the time of the customer's latest event.
     package var time: Int64
     package var decidedAt: Int64 = 0
     /// Sorts one customer's events across topics. The default means that the event is older than the backup.

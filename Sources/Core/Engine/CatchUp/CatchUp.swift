@@ -16,6 +16,8 @@ final class CatchUp {
     /// Whether a merge is announced if only subscribers know its id. The restores of 0.4.0 lack this, so that their
     /// batches replay unchanged.
     var announcesEarlyMerges = true
+    /// Present if a recount has deleted imported orders (see Engine+ImportWait).
+    var importWait: ImportWait?
     /// The time of the latest published decision.
     var publishedUpTo = Int64.min
     /// The time since which each playbook is known to have had its trigger, by `Ruleset.triggerKey`.
@@ -65,7 +67,7 @@ final class CatchUp {
     /// Divides a recount's catch-up before its first slice, while all of its ids are newcomers.
     func divided(among shards: Range<Int32>, by placement: Engine.Placement) -> [CatchUp] {
         let parts = shards.map { _ in CatchUp(restoredAt: restoredAt, isComplete: isComplete, isRecount: true) }
-        for part in parts { part.publishedUpTo = publishedUpTo }
+        for part in parts { (part.publishedUpTo, part.importWait) = (publishedUpTo, importWait) }
         for id in newcomers {
             let (part, key) = (parts[Int(id.withUnsafeBytes(placement) - shards.lowerBound)], id.withUnsafeBytes(key))
             part.newcomers.insert(id)
@@ -77,6 +79,7 @@ final class CatchUp {
     /// Adds another part of the same recount.
     func add(_ part: CatchUp) {
         publishedUpTo = max(publishedUpTo, part.publishedUpTo)
+        importWait = importWait ?? part.importWait
         newcomers.formUnion(part.newcomers)
         records.merge(part.records) { $1 }
     }
@@ -87,7 +90,10 @@ final class CatchUp {
 
     func appendHeader(to buffer: ByteBuffer) {
         buffer.append(restoredAt)
-        buffer.append(UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0) | (announcesEarlyMerges ? 4 : 0))
+        var flags = UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0) | (announcesEarlyMerges ? 4 : 0)
+        if importWait != nil { flags |= 8 }
+        if importWait?.hasBegun == true { flags |= 16 }
+        buffer.append(flags)
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
         buffer.append(UInt32(playbookStarts.count))
         for name in playbookStarts.keys.sorted() {
@@ -96,6 +102,7 @@ final class CatchUp {
         }
         buffer.append(UInt32(newcomers.count))
         for id in sortedNewcomers { buffer.appendShortText(id) }
+        if let importWait { buffer.append(importWait.until) }
     }
 
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -110,7 +117,11 @@ final class CatchUp {
             playbookStarts[name] = try reader.read(Int64.self)
         }
         for _ in 0..<(try reader.read(UInt32.self)) { newcomers.insert(try reader.readShortText()) }
-        guard flags <= 7, position >= -1, publishedUpTo <= Limits.latestTime else { throw .init(offset: reader.offset) }
+        if flags & 8 != 0 { importWait = ImportWait(until: try reader.read(Int64.self), hasBegun: flags & 16 != 0) }
+        let maxFlags: UInt8 = importWait == nil ? 7 : 31
+        guard flags <= maxFlags, position >= -1, publishedUpTo <= Limits.latestTime else {
+            throw .init(offset: reader.offset)
+        }
     }
 
     /// Moves about `limit` bytes of `records` into an empty chunk.

@@ -10,7 +10,11 @@ extension Engine {
     package var isCatchingUp: Bool { catchUp != nil }
 
     /// The time as of which all inputs must be read before `hasReadGap` is set. It is nil if no gap is left to read.
-    package var gapEnd: Int64? { catchUp?.cursor == nil ? catchUp?.restoredAt : nil }
+    package var gapEnd: Int64? {
+        guard let catchUp, catchUp.cursor == nil else { return nil }
+        if let wait = catchUp.importWait, wait.hasBegun { return wait.until }
+        return catchUp.restoredAt
+    }
 
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {

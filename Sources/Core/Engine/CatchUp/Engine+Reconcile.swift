@@ -13,6 +13,10 @@ extension Engine {
             // wrong mapping may have set that clock.
             if !state.isRecount { clock = clock.map { max($0, state.publishedUpTo) } }
             guard isSettled else { return }
+            if state.importWait?.hasBegun == false {
+                state.importWait?.hasBegun = true
+                return
+            }
             if state.isRecount { holdEveryone(state) }
             for id in state.sortedNewcomers.prefix(Limits.deadlinesPerSlice) { id.withUnsafeBytes(recreateIfLost) }
             guard state.newcomers.isEmpty else { return }
@@ -58,7 +62,9 @@ extension Engine {
         else { return }
         let now = clock ?? min(first.decidedAt, catchUp.restoredAt)
         clock = now
-        let ordinal = addCustomer(id, hash: table.hash(id), seenAt: min(first.decidedAt, now))
+        // A lost customer who seemed to have been here today would move up to the rung for new visitors.
+        let lastEvent = catchUp.isRecount ? known.first(where: { $0.kind == .rungChanged && $0.time > 0 })?.time : nil
+        let ordinal = addCustomer(id, hash: table.hash(id), seenAt: min(lastEvent ?? first.decidedAt, now))
         if !adoptVisitor(id, as: ordinal) { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
         withDecision(ordinal, mute: .none) { _, _ in
             // This cause fires no trigger.

@@ -51,11 +51,12 @@ extension Engine {
         let rules = isSwept ? rules : sweep?.oldRules ?? rules
         var entries: [Entry] = []
         store.forEach(of: row) { if $0.isWarningOrDowngrade { entries.append($0) } }
+        let lastEvent = max(0, min(row.pointee.lastEvent, clock ?? 0))
         var known: [Announcement] = []
         for (index, ladder) in rules.ladders.enumerated() {
             let (name, rung) = (ladder.source.name, Int(row.pointee.rung(index)))
             guard rung < ladder.source.rungs.count else { continue }
-            known.append(Announcement(.rungChanged, name: name, value: ladder.source.rungs[rung].name))
+            known.append(Announcement(.rungChanged, name: name, value: ladder.source.rungs[rung].name, time: lastEvent))
             let key = rules.decisions.ladders[index].key
             known += entries.filter { $0.kind == .downgrade && $0.key == key }.map { .init(downgrade: $0, on: name) }
         }

@@ -14,6 +14,8 @@ package struct RecountBackup {
     package var keepIntakeRecord: (CopiedRecord) -> CopiedRecord? = { _ in nil }
     /// Whether the kept orders include some from inputs that were replaced.
     package var outlivesInputs = false
+    /// Whether the imported orders are deleted, so that a shard that had some must wait for a new import.
+    package var deletesImports = false
     private let backup: BackupManifest
     private let version: Version
     private let erased: ErasedList
@@ -80,6 +82,7 @@ package struct RecountBackup {
         let isComplete = backup.stateOmissions.isEmpty
         let announcedUpTo = isWallClock ? now : min(now, old.clock ?? Limits.earliestTime)
         engine.beginRecount(at: now, announcedUpTo: announcedUpTo, isComplete: isComplete)
+        if deletesImports && old.dependsOnImport { engine.awaitImport() }
         func note(_ id: UnsafeRawBufferPointer, _ announcements: [Announcement]) {
             if !erased.covers(id, in: old) { engine.noteAnnounced(announcements, for: id) }
         }

@@ -147,6 +147,7 @@ package final class RecordApplier {
         let liveMute: Mute = context.wasSentBefore ? .rebuild : .none
         var input = input(decoder, isPending: isPending, mute: isBackfill ? .backfill : liveMute, context)
         if context.isBackfill && timestamp >= engine.emitFrom && engine.announces(input) { input.mute = liveMute }
+        if context.isBackfill { engine.noteBackfill(input, readAt: context.wallTime) }
         return apply(input, at: usesWallClock ? knownAt : event.pointee.occurredAt)
     }
 

@@ -65,6 +65,7 @@ struct WorkerReporter {
                 tiers: active.shard.engine.customers(on: WorkerStatus.tierLadder),
                 deadlines: active.shard.engine.pendingDeadlines, visitors: active.shard.engine.visitorCount,
                 droppedVisits: active.shard.engine.droppedVisits, isCatchingUp: active.shard.engine.isCatchingUp,
+                isAwaitingImport: active.shard.engine.isAwaitingImport,
                 ordersKnownUntil: active.shard.engine.ordersKnownUntil)
         }
         var recovery: Int64?
