@@ -203,7 +203,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry",
                 "HTTPServer", "HTTPClient", "Intake", "Worker", "SnapshotStore", "Analysis", "History", "Reporting",
-                "Cockpit", "Settings", "Config", "Backup", "Offline", "Topics", "Repairs",
+                "Cockpit", "Settings", "Config", "Backup", "Offline", "Folders", "Topics", "Repairs",
             ]),
         library(
             "Operations/Identity",

@@ -10,6 +10,8 @@ const MINUTE = 60,
 // These problems are also why the daemon is not ready.
 const STOPPING = ['log_damaged', 'service_stopped'];
 const REMEDIES = {
+  clock_leapt: 'resume --clock-is-right',
+  state_ahead: 'recount --keep-orders',
   service_stopped: 'reload',
   backup_unmounted: 'backup',
   backup_failed: 'backup',

@@ -22,7 +22,11 @@ class Till:
     def go_to(self, seconds: int) -> None:
         if self.shop.service and self.shop.service.process.poll() is None:
             self.shop.stop()
+        # rfmd notes the time only once an hour, so it may see a leap in slightly less than 30 days.
+        is_leap = self.shop.service and seconds - self.shop.clock.now() > 29 * 86_400
         self.shop.clock.set(seconds)
+        if is_leap:
+            self.shop.rfmd("resume --clock-is-right --yes")
         self.start()
 
     def start(self) -> None:

@@ -26,6 +26,7 @@ import Testing
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }
     @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
+    @Test func aLeapOfTheClockWaitsForConfirmation() throws { try run("clock_leaps") }
 
     @Test func problemsAppearWhereverTheHealthIsShown() throws { try run("health") }
     @Test func oddCallsAndCompressedRequestsCostNoOrder() throws { try run("batches") }

@@ -1,19 +1,25 @@
 // `rfmd resume` lets actions continue after rfmd has paused them because refusals or playbook entries may be lost. With
 // `--silence-is-real`, it instead declares that the sources that have gone quiet have nothing to deliver.
+// With `--clock-is-right`, it confirms a leap of the clock.
 import Config
 import Daemon
+import Folders
 import Intake
 import Offline
 import Options
 import Settings
 import TextIO
+import Threads
 import Topics
 import Worker
 
 enum ResumeCommand {
     static func run(_ invocation: Invocation) throws {
         let configuration = try invocation.configuration()
+        let confirmsClock = invocation.flags.contains("clock-is-right")
+        if confirmsClock { try confirmClock(configuration.settings, invocation) }
         if invocation.flags.contains("silence-is-real") { return try acceptSilence(configuration, invocation) }
+        if confirmsClock { return }
         let topic = try VersionsTopic(configuration)
         guard let topic, case let published = try topic.read(), published.pause.isPaused else {
             printOut("Actions are not paused.\n")
@@ -30,6 +36,21 @@ enum ResumeCommand {
         try invocation.confirm("Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
         try topic.write([published.pause.confirmation])
         printOut("Actions are resumed. Waiting customers enter their playbooks within an hour, outside quiet hours.\n")
+    }
+
+    private static func confirmClock(_ settings: Settings, _ invocation: Invocation) throws {
+        let (known, now) = (KnownTime(settings), TrustedClock().now())
+        let folder = settings.snapshots.folder.value
+        guard let heldAt = known.holding(now) else {
+            return printOut("No leap of the clock is held, as far as this user can see in \(folder).\n")
+        }
+        printError("Timers wait, because \(KnownTime.describeLeap(from: heldAt, to: now)).\n")
+        try invocation.confirm("Is the new time right?")
+        known.confirm(now)
+        guard KnownTime(settings).holding(now) == nil else {
+            throw invocation.failure("cannot write to \(folder): check its disk, and run this as the user of rfmd")
+        }
+        printOut("The clock is confirmed. The timers that are due will now fire.\n")
     }
 
     private static func acceptSilence(_ configuration: Configuration, _ invocation: Invocation) throws {

@@ -12,9 +12,13 @@ extension OptionTable {
 
             With contact.wait_for_orders, actions also wait while a source of orders has gone quiet. If the shop is only \
             closed, say so with --silence-is-real.
+
+            Timers wait if the clock has leapt ahead by more than 30 days. If that much time has really passed, say so \
+            with --clock-is-right.
             """,
         options: [
             config,
+            Option("clock-is-right", help: "confirm a leap of the clock, so that timers fire again"),
             Option("silence-is-real", help: "declare that the quiet sources have no orders to deliver"), yes,
         ])
 

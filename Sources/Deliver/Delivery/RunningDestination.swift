@@ -68,7 +68,7 @@ package final class RunningDestination: DestinationRunner {
     package let queue: DeliveryQueue
     private let erasures: (@Sendable () -> KnownErasures)?
     private let refusals: KnownRefusals?
-    private let clock = TrustedClock()
+    private let clock: TrustedClock
     private let report: @Sendable (DeliveryEvent) -> Void
     private let state = Mutex(Status())
     /// The time up to which the feed has read the actions topic. The feed sets it, and the sender reads it.
@@ -81,16 +81,19 @@ package final class RunningDestination: DestinationRunner {
     private static let drainTime: Int64 = 5_000
 
     /// Starts both threads. `report` is called from either of them. `erasures` returns the list of erased customers,
-    /// and is nil if erasure is not configured. Sending begins once `maySend` returns true.
+    /// and is nil if erasure is not configured. Sending begins once `maySend` returns true. Both threads wait while
+    /// `clock` holds a leap, because the queued messages would expire.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, refusals: KnownRefusals? = nil,
+        clock: TrustedClock = TrustedClock(),
         inboxes: @escaping @Sendable () -> InboxGuard? = { nil },
         maySend: @escaping @Sendable () -> Bool = { true },
         report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
         (self.destination, self.topics, self.queue, self.report) = (destination, topics, queue, report)
         (self.erasures, self.refusals) = (erasures, refusals)
+        self.clock = clock
         feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
         senderThread.start("sender") { [self] in
             senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send(inboxes()) } }
@@ -123,9 +126,10 @@ package final class RunningDestination: DestinationRunner {
 
     /// Reads until the destination stops or something fails.
     private func read(_ ports: FeedPorts) {
+        if clock.heldAt != nil { return }
         let feed = TopicFeed(destination, topics, queue, ports, clock: clock, report: report)
         do {
-            while feedThread.shouldRun {
+            while feedThread.shouldRun && clock.heldAt == nil {
                 if try feed.step() { wakeSender.withLock { $0 }() }
                 let (lag, isHealthy) = (feed.lag, feed.isHealthy)
                 // Without an arm, the destination lacks the quiet hours and consents, so its actions must wait.
@@ -146,6 +150,7 @@ package final class RunningDestination: DestinationRunner {
 
     /// Sends until the destination stops or its queue fails.
     private func send(_ inboxes: InboxGuard?) {
+        if clock.heldAt != nil { return }
         let pool = WebPool(for: destination)
         let wake = pool.wake
         wakeSender.withLock { $0 = wake }
@@ -153,8 +158,9 @@ package final class RunningDestination: DestinationRunner {
             let sender = try Sender(
                 destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
                 refusals: refusals, inboxes: inboxes,
-                now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
-            while senderThread.shouldRun {
+                now: { [clock] in clock.heldAt ?? clock.now() },
+                actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
+            while senderThread.shouldRun && clock.heldAt == nil {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)
                 state.withLock {

@@ -5,6 +5,7 @@ import Glibc
 import Model
 import Settings
 import TextIO
+import Threads
 
 package struct BackupFolder: Sendable {
     /// Nil if no folder is configured.
@@ -22,6 +23,7 @@ package struct BackupFolder: Sendable {
     /// Holds the folder's path once it has been seen on another disk than the state.
     var otherDisk: NoteFile { note("backup-disk") }
     private let snapshots: String
+    private let known: KnownTime
 
     /// Ends the reason of a daemon that cannot decide without the backups.
     package static let silence =
@@ -33,6 +35,7 @@ package struct BackupFolder: Sendable {
         (path, keep, within) = (settings.backup.folder, settings.backup.keep, settings.erasure?.within)
         prefix = "\(settings.kafka.group.percentEncoded)-"
         snapshots = settings.snapshots.folder.value
+        known = KnownTime(settings)
     }
 
     private func note(_ name: String) -> NoteFile { NoteFile("\(snapshots)/.\(prefix)\(name)") }
@@ -42,7 +45,9 @@ package struct BackupFolder: Sendable {
     package func newPath(at time: Int64, label: String? = nil) throws(TextFailure) -> String {
         guard let path else { throw TextFailure(text: "name a file, or set backup.folder in the configuration") }
         try ServiceFile.createFolder(path)
-        let stamp = CivilTime.text(time).replacing(":", with: "_")
+        // With the date of an unconfirmed leap, this backup would pass for the newest until that date, and not expire.
+        let date = known.holding(time).map { max($0, files.first?.time ?? $0) + 1 } ?? time
+        let stamp = CivilTime.text(date).replacing(":", with: "_")
         return "\(path)/\(prefix)\(stamp)\(label.map { "-\($0)" } ?? "")\(BackupFormat.suffix)"
     }
 
@@ -105,9 +110,9 @@ package struct BackupFolder: Sendable {
     package var completeBackups: [String] { files.filter(\.kind.isEmpty).map(\.path) }
 
     /// Deletes surplus and abandoned files, and those beyond `maxAge`, even if that leaves none. `now` is the start of
-    /// this run. Returns the problems.
+    /// this run. No backup is too old while a leap of the clock is held. Returns the problems.
     package func rotate(now: Int64) -> [String] {
-        let maxAge = maxAge ?? .max
+        let maxAge = known.holding(now) == nil ? maxAge ?? Int64.max : Int64.max
         var counts: [Substring: Int] = [:]
         return files.compactMap { file in
             // A file that a wrong clock has dated ahead must not displace today's.

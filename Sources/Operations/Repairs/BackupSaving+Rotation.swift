@@ -17,6 +17,10 @@ extension BackupSaving {
         // The daemon deletes these too, but it may not have run since the snapshots were set aside.
         SnapshotFolders(settings).deleteExpired(now: now).forEach(warn)
         if folder.path == nil { return nil }
+        if let heldAt = KnownTime(settings).holding(now) {
+            let leap = KnownTime.describeLeap(from: heldAt, to: now)
+            warn("no backup is deleted by age, because \(leap): \(KnownTime.remedy)")
+        }
         // Expired backups hold erased people, so they must go even if no new one can be made.
         folder.rotate(now: now).forEach(warn)
         folder.scheduleWarning.map(warn)

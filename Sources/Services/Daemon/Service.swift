@@ -26,6 +26,7 @@ package final class Service: Sendable {
     /// Nil on Kafka, whose brokers delete old records themselves.
     let sweeper: Sweeper?
     let environment: Environment
+    let clock: TrustedClock
     let fits = FitCatalog()
     private let configured: Mutex<LiveConfiguration>
     /// Polls for newly published fits and edits, and for a pause of actions. It runs only while the rules need it.
@@ -63,7 +64,8 @@ package final class Service: Sendable {
         _ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger
     ) throws(TransportFailure) {
         let settings = configuration.settings
-        let clock = TrustedClock()
+        let clock = TrustedClock(known: KnownTime(settings))
+        self.clock = clock
         self.environment = environment
         let live = LiveConfiguration(configuration)
         configured = Mutex(live)
@@ -221,8 +223,8 @@ package final class Service: Sendable {
     package func start() {
         intake?.start()
         for worker in workers { worker.start() }
-        keeper.start()
-        sweeper?.start()
+        keeper.start(clock: clock)
+        sweeper?.start(clock: clock)
         updateFitWatcher()
     }
 

@@ -1,5 +1,5 @@
 // Looks after the snapshot folder while the daemon runs, on a thread of its own. It keeps the `TopicCopy` beside the
-// snapshots up to date, and deletes the snapshots that have been aside for long enough.
+// snapshots and the `KnownTime` up to date, and deletes the snapshots that have been aside for long enough.
 import Backup
 import Config
 import Disk
@@ -33,7 +33,7 @@ final class SnapshotKeeper: Sendable {
         topics = [(.versions, outputs.versions)] + (configuration.erasure == nil ? [] : [(.erased, outputs.erased)])
     }
 
-    func start() { thread.start("snapshot-keeper") { [self] in run() } }
+    func start(clock: TrustedClock) { thread.start("snapshot-keeper") { [self] in run(clock) } }
 
     /// Call this after the final snapshots, so that the copy has their rules and erasures.
     func stop() {
@@ -52,8 +52,8 @@ final class SnapshotKeeper: Sendable {
             [("shard", String(shard)), ("folder", asideFolder), ("use", "rfmd restore --snapshots \(asideFolder)")])
     }
 
-    private func run() {
-        let (client, clock) = (environment.client, TrustedClock())
+    private func run(_ clock: TrustedClock) {
+        let client = environment.client
         let reader = ReconnectingReader { () throws(TransportFailure) in
             try client.reader("keeper", endsAtLastStableOffset: true)
         }
@@ -62,6 +62,7 @@ final class SnapshotKeeper: Sendable {
         var (isSaved, reported) = (true, Set<String>())
         while true {
             let isLast = !thread.shouldRun
+            clock.known?.follow(clock)
             var problems = folders.deleteExpired(now: clock.now())
             do {
                 for (topic, name) in topics

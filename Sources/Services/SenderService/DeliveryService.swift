@@ -202,6 +202,7 @@ package final class DeliveryService: Sendable {
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsLedger ? versions.start(isRequired: mayBePaused) : nil,
+                    clock: TrustedClock(known: KnownTime(startedWith.settings)),
                     inboxes: { [versions, folder] in
                         InboxGuard(
                             rules: { versions.inboxRules },

@@ -19,6 +19,7 @@ final class OrphanWatch: Sendable {
     private let hasErasure: Bool
     private let client: any Brokers
     private let logger: Logger
+    private let clock: TrustedClock
     private let threads = Mutex<[String: FeedThread]>([:])
     private let running = Mutex<[String: DeliveryQueue]>([:])
 
@@ -29,6 +30,7 @@ final class OrphanWatch: Sendable {
         (folder, actionsTopic) = (configuration.settings.deliver.folder.value, configuration.outputs.actions)
         (allowsEditing, hasErasure) = (configuration.settings.cockpit.allowsEditing, configuration.erasure != nil)
         (self.client, self.logger) = (client, logger)
+        clock = TrustedClock(known: KnownTime(configuration.settings))
     }
 
     /// Starts the feeds that are missing. `owned` has the names whose queues a destination uses, and `running` has the
@@ -77,7 +79,7 @@ final class OrphanWatch: Sendable {
         do {
             let feed = try OrphanFeed(
                 name, try DeliveryQueue(path, overwritesDeleted: hasErasure), actionsTopic: actionsTopic,
-                statesRoutes: allowsEditing, FeedPorts(client, destination: name), clock: TrustedClock(),
+                statesRoutes: allowsEditing, FeedPorts(client, destination: name), clock: clock,
                 report: log.record)
             while thread.shouldRun && access(path, F_OK) == 0 { try feed.step(running: running.withLock { $0 }) }
         } catch {

@@ -62,7 +62,12 @@ final class NightlyJobs: Sendable {
                     state.succeededAt[job] = findings.newestInFolder ?? .min
                 }
                 let dueAt = Self.latestTime(atHour: job.hour, notAfter: clock.now(), in: configuration.version.zone)
-                if state.succeededAt[job] ?? .min < dueAt { start(job, settings, &state) }
+                // A run under a clock that was ahead must not stand in for the nights until then.
+                let latest = clock.now() + CivilTime.millisecondsPerDay
+                if let time = state.succeededAt[job], time >= dueAt, time <= latest { continue }
+                // Nor may a fit bear such a date.
+                if job == .fit && KnownTime(settings).holding(TrustedClock.systemClocks().real) != nil { continue }
+                start(job, settings, &state)
             }
         }
     }

@@ -24,6 +24,8 @@ package final class TrustedClock: Sendable {
     /// The monotonic time at which this clock was created, in ms.
     private let startedAt: Int64
     private let state: Mutex<State>
+    /// Nil if this clock believes a leap of any size.
+    package let known: KnownTime?
     private let sources: @Sendable () -> (real: Int64, monotonic: Int64)
     private let interval: @Sendable () -> Int64
     private let pause: @Sendable (Int64) -> Void
@@ -31,12 +33,13 @@ package final class TrustedClock: Sendable {
     /// `interval` is a monotonic clock that stops while the machine is suspended. `pause` sleeps for the given number
     /// of ms.
     package init(
-        settleMilliseconds: Int64 = 30_000,
+        settleMilliseconds: Int64 = 30_000, known: KnownTime? = nil,
         sources: @escaping @Sendable () -> (real: Int64, monotonic: Int64) = TrustedClock.systemClocks,
         interval: @escaping @Sendable () -> Int64 = TrustedClock.monotonic,
         pause: @escaping @Sendable (Int64) -> Void = { usleep(useconds_t($0) * 1_000) }
     ) {
         self.settleMilliseconds = settleMilliseconds
+        self.known = known
         self.sources = sources
         self.interval = interval
         self.pause = pause
@@ -75,6 +78,16 @@ package final class TrustedClock: Sendable {
             }
             return monotonic + state.offset
         }
+    }
+
+    /// The known time, while this clock has leapt from it and nothing has confirmed that. Meanwhile, no timer may fire and
+    /// nothing may be deleted for its age.
+    package var heldAt: Int64? { known?.holding(now()) }
+
+    /// Returns `now()`, or nil while a leap is held.
+    package func confirmedNow() -> Int64? {
+        let time = now()
+        return known?.holding(time) == nil ? time : nil
     }
 
     /// The system time jump that is waiting to be adopted, if any.

@@ -43,7 +43,8 @@ package final class OrphanFeed {
     /// Reads for a short while. `running` has the queues of the configured destinations by name.
     package func step(running: [String: DeliveryQueue]) throws {
         if let feed { _ = try feed.step() } else { clock.sleep(200) }
-        if try queue.hasStaleActions(at: clock.now()) { _ = try queue.removeStaleActions(at: clock.now(), except: []) }
+        guard let now = clock.confirmedNow() else { return }
+        if try queue.hasStaleActions(at: now) { _ = try queue.removeStaleActions(at: now, except: []) }
         if try queue.counts().stored == 0 {
             hasReported = false
         } else if clock.elapsed() >= nextReviewAt {

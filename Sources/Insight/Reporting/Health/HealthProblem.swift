@@ -7,6 +7,8 @@ package struct HealthProblem: Equatable, Sendable {
         case logDamaged = "log_damaged"
         case serviceStopped = "service_stopped"
         case serviceSilent = "service_silent"
+        case clockLeapt = "clock_leapt"
+        case stateAhead = "state_ahead"
         case diskNearlyFull = "disk_nearly_full"
         case lagHigh = "lag_high"
         case memoryNearlyFull = "memory_nearly_full"

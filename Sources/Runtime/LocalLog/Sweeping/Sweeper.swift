@@ -37,14 +37,16 @@ package final class Sweeper: Sendable {
     }
 
     /// The first sweep waits too, so that the services can catch up with what has expired while rfmd was stopped.
-    package func start() {
+    /// Nothing is swept while `clock` holds a leap.
+    package func start(clock: TrustedClock) {
         let interval = min(Self.intervalMilliseconds, scrubInterval ?? .max)
         thread.withLock {
             $0 = SystemThread("log-sweeper") { [self] in
                 while true {
                     wakeup.wait(timeout: Int32(interval))
                     if isStopping.load(ordering: .relaxed) { return }
-                    let problems = sweep(at: file.clock.now())
+                    guard let now = clock.confirmedNow() else { continue }
+                    let problems = sweep(at: now)
                     problem.withLock { $0 = problems.first }
                     problems.forEach(onProblem)
                 }

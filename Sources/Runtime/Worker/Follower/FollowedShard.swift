@@ -274,7 +274,7 @@ final class FollowedShard {
     func asOf(_ source: any RecordSource) -> Int64? {
         guard let shard, let clock = shard.engine.clock else { return nil }
         guard shard.applier.version.clockMode == .wall, pendingRecords.isEmpty, !shard.isReplaying else { return clock }
-        let now = context.clock.now()
+        guard let now = context.clock.confirmedNow() else { return clock }
         var idleUntil = Int64.max
         for input in shard.inputs {
             guard input.bufferedCount == 0,
@@ -290,7 +290,7 @@ final class FollowedShard {
     /// Returns how far the state lags behind the daemon's, in ms, or nil if it is not loaded.
     func lagMilliseconds(_ source: any RecordSource) -> Int64? {
         guard let shard else { return nil }
-        if shard.applier.version.clockMode == .wall, let asOf = asOf(source) {
+        if shard.applier.version.clockMode == .wall, context.clock.heldAt == nil, let asOf = asOf(source) {
             return max(0, context.clock.now() - asOf)
         }
         return replayLagMilliseconds

@@ -318,6 +318,7 @@ final class IntakeAssignment {
     private func makeBatch() throws(TransportFailure) -> IntakeBatch {
         var batch = IntakeBatch()
         let now = IntakeMapper.ClockReading(ports.clock)
+        mapper.heldAt = ports.clock.known?.holding(now.wallTime)
         // The extra second spares most records a header when the producer's clock is slightly ahead.
         if identity != nil { batch.latestTimestamp = now.wallTime + 1_000 }
         if needsPreamble {

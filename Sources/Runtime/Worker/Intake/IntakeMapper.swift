@@ -34,6 +34,8 @@ final class IntakeMapper {
     private(set) var unused: [String: TopicRecordCounts] = [:]
     var reporter = IntakeReporter()
     let watch: SourceWatch
+    /// The known time while a leap of the clock is held. The intake's clocks never go back, so they must not pass it.
+    var heldAt: Int64?
 
     init(
         _ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?,
@@ -72,7 +74,7 @@ final class IntakeMapper {
             }
             identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             identity?.noteRead(timestamp, now: now.wallTime, &batch)
-            let arrivedAt = usesWallClock ? min(timestamp, now.wallTime) : nil
+            let arrivedAt = usesWallClock ? min(timestamp, heldAt ?? now.wallTime) : nil
             if headers.isEmpty, let value = record.value,
                 let event = passThrough(value, timestamp, now.wallTime, mapper)
             {
@@ -154,7 +156,7 @@ final class IntakeMapper {
     /// Tells the watch that every source was read to its end at `time`. Returns false if the shards must first learn
     /// what the watch has concluded, because their timers would otherwise fire up to that time without it.
     func catchUp(to time: Int64, _ batch: inout IntakeBatch) -> Bool {
-        watch.catchUp(to: usesWallClock ? time : nil)
+        watch.catchUp(to: usesWallClock ? min(time, heldAt ?? time) : nil)
         defer { addAnnouncements(time, to: &batch) }
         return watch.announcements.isEmpty
     }
@@ -176,7 +178,8 @@ final class IntakeMapper {
             topic: partition.topic, partition: partition.partition, offset: record.offset, timestamp: timestamp,
             key: record.key, value: record.value)
         (source.latestEventTime, source.latestUpdateTime) = latestTimes(timestamp, wallTime)
-        source.defaultUpdateTime = identity.map { usesWallClock ? min(max($0.clock, timestamp), wallTime) : $0.clock }
+        let arrivedAt = min(timestamp, heldAt ?? timestamp)
+        source.defaultUpdateTime = identity.map { usesWallClock ? min(max($0.clock, arrivedAt), wallTime) : $0.clock }
         let outcome: RecordMapper.Outcome
         if headers.isEmpty {
             outcome = mapper.read(source)
@@ -225,7 +228,7 @@ final class IntakeMapper {
             return nil
         }
         defer { identity.addChanges(to: &batch) }
-        let time = usesWallClock ? min(timestamp, wallTime) : events.lazy.compactMap(\.time).max()
+        let time = usesWallClock ? min(timestamp, heldAt ?? wallTime) : events.lazy.compactMap(\.time).max()
         if let time { identity.advanceClock(to: time, &batch) }
         var attempt: [UInt8] { headers.last { $0.name == SourceRecord.replayHeader }?.value ?? [] }
         // A request that a restore has copied keeps its first timestamp, unless it was replayed since.

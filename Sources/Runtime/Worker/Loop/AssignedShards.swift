@@ -124,13 +124,35 @@ final class AssignedShards {
             if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil
         }
-        if let slice = shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets(of: shard)) { return slice }
+        if let slice = cutSlice(active, wallTime: wallTime) { return slice }
         return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
+    }
+
+    /// While a leap of the clock is held, records still count, and orders may confirm the leap for all shards.
+    private func cutSlice(_ active: ActiveShard, wallTime: Int64) -> Slice? {
+        let shard = active.shard
+        if let known = ports.clock.known, known.holding(wallTime) != nil {
+            if ports.clock.elapsed() < active.nextLeapCheckAt { return nil }
+            let dates = shard.bufferedDates(wallTime: wallTime, headers: source.headers)
+            if let date = dates.ofOrders { known.confirm(date) }
+            if let heldAt = known.holding(wallTime), shard.applier.version.clockMode == .wall {
+                let time = max(heldAt, dates.ofAllEvents)
+                // An event with the new date would either move the clock or be rejected, so it waits.
+                guard known.holding(time) == nil else {
+                    active.nextLeapCheckAt = ports.clock.elapsed() + 1_000
+                    return nil
+                }
+                return shard.cutSlice(heldAt: time, wallTime: wallTime, endOffsets: endOffsets(of: shard))
+            }
+        }
+        return shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets(of: shard))
     }
 
     private func sliceTowardsConfiguredVersion(_ shard: Shard, wallTime: Int64) -> Slice? {
         let configured = session.configuredVersion
-        switch shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard)) {
+        let heldAt = ports.clock.known?.holding(wallTime)
+        let step = shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard))
+        switch heldAt == nil ? step : Shard.InstallStep.install {
         case .wait:
             return nil
         case .advanceClock(let time):
@@ -138,7 +160,7 @@ final class AssignedShards {
             slice.caughtUpAt = time
             return slice
         case .install:
-            var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
+            var slice = Slice(version: configured.digest, wallTime: heldAt ?? wallTime, caughtUpAt: nil, ranges: [])
             slice.installsVersion = true
             session.observe(.versionInstalled(shard: shard.index, version: configured.digest.short))
             return slice

@@ -5,17 +5,20 @@ import Hosting
 import Model
 import Processes
 import Reporting
+import Threads
 import Worker
 
 extension DaemonMetrics {
     private static let maxLagSeconds = 300.0
     private static let maxMemoryShare = 0.9
+    /// A state that is ahead of the clock by fewer ms is soon right again without a repair.
+    private static let maxStateLead: Int64 = 3_600_000
 
     var status: ServiceStatus {
         var status = ServiceStatus()
         status.daemon = report
         status.sources = SourcesReport(intake?.intake)
-        status.problems = loadProblems(status.daemon) + ruleProblems + otherProblems
+        status.problems = loadProblems(status.daemon) + clockProblems + ruleProblems + otherProblems
         status.problems += (status.sources?.problems ?? []) + (backups?.problems ?? [])
         let reasons = RejectionReason.allCases.sorted { $0.name < $1.name }
         for (topic, counts) in countsByTopic {
@@ -63,6 +66,18 @@ extension DaemonMetrics {
             problems.append(HealthProblem(.memoryNearlyFull, text, remedy: "add memory before the system stops rfmd"))
         }
         return problems
+    }
+
+    private var clockProblems: [HealthProblem] {
+        if let heldAt {
+            let text = "timers and messages wait, because \(KnownTime.describeLeap(from: heldAt, to: now))"
+            return [HealthProblem(.clockLeapt, text, remedy: KnownTime.remedy)]
+        }
+        let latest = workers.flatMap(\.shards).compactMap(\.clock).max()
+        guard usesWallClock, let latest, latest > now + Self.maxStateLead else { return [] }
+        let text = "customers are evaluated as of \(CivilTime.text(latest)), which is ahead of the clock"
+        let remedy = "correct the clock or, if it is right, stop rfmd and run 'rfmd recount --keep-orders'"
+        return [HealthProblem(.stateAhead, text, remedy: remedy)]
     }
 
     private var ruleProblems: [HealthProblem] {

@@ -72,7 +72,11 @@ package final class HealthEndpoints: Sendable {
             areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
             backups: settings.backups?.status(), otherProblems: diskProblems + otherServices().problems)
         metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
-        if let service { metrics.settings.playbooks = service.edited.compiled.version.playbooks }
+        metrics.heldAt = service?.clock.heldAt
+        if let version = service?.edited.compiled.version {
+            metrics.settings.playbooks = version.playbooks
+            metrics.usesWallClock = version.clockMode == .wall
+        }
         return metrics
     }
 

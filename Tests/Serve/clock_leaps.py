@@ -1,0 +1,100 @@
+"""The machine's clock leaps by months, rightly or wrongly. A customer is lost after 45 days without an order."""
+
+from health import kinds
+from served_shop import Shop, expect, expect_words
+from silence import instant
+
+DAY = 86_400
+START = 1_740_000_000
+NAMES = ["ann", "ben", "cat", "dan", "eve", "fay"]
+LADDER = [{"name": "tier", "rungs": [{"name": "active", "when": "recency < 45"}, {"name": "lost"}]}]
+
+
+def order(shop: Shop, name: str, seconds: int) -> None:
+    event = {"type": "purchase", "event_id": name, "occurred_at": instant(seconds), "customer_id": name, "amount": "5"}
+    expect(shop.post(event), 200)
+    shop.wait_for(f"the order of {name}", lambda: name in shop.totals())
+
+
+def open_shop(shop: Shop, **settings: object) -> None:
+    shop.use_clock()
+    shop.clock.set(START)
+    shop.start(ladders=LADDER, partitions=3, **settings)
+    for name in NAMES:
+        order(shop, name, START)
+
+
+def restart_on(shop: Shop, day: int) -> None:
+    shop.stop()
+    shop.clock.set(START + day * DAY)
+    shop.start()
+
+
+def lost(shop: Shop) -> list[str]:
+    return sorted(name for name, rung in shop.crm.moves() if rung == "lost")
+
+
+def has_problem(shop: Shop, kind: str) -> bool:
+    return kind in (kinds(shop, "operations") or [])
+
+
+def await_hold(shop: Shop) -> None:
+    shop.wait_for("the held leap", lambda: has_problem(shop, "clock_leapt"))
+    expect_words(shop.rfmd("status", None), "rfmd resume --clock-is-right")
+
+
+def test_a_wrong_clock_at_a_start_costs_no_customer_and_no_backup(shop: Shop) -> None:
+    backups = shop.folder / "backups"
+    open_shop(shop, erasure={"within": "30d"}, backup={"folder": str(backups)})
+    shop.rfmd("backup")
+    earlier = set(backups.iterdir())
+    restart_on(shop, 400)
+    shop.rfmd("backup")
+    assert earlier < set(backups.iterdir()), "a backup was deleted"
+    expect([path.name for path in backups.iterdir() if "2025-02" not in path.name], [])
+    order(shop, "gus", START + 3 * DAY)
+    await_hold(shop)
+    restart_on(shop, 4)
+    order(shop, "hal", START + 4 * DAY)
+    shop.wait_for("the latest event", lambda: ("hal", "active") in shop.crm.moves())
+    expect(lost(shop), [])
+    assert not has_problem(shop, "clock_leapt") and not has_problem(shop, "state_ahead")
+
+
+def test_an_operator_confirms_a_leap_of_a_running_clock(shop: Shop) -> None:
+    open_shop(shop)
+    shop.clock.set(START + 60 * DAY)
+    shop.fast_forward("the leap", lambda: lost(shop) or "clock has leapt" in shop.rfmd("status", None))
+    expect(lost(shop), [])
+    await_hold(shop)
+    expect_words(shop.rfmd("resume --clock-is-right --yes"), "from 2025-02-19", "to 2025-04-20")
+    shop.wait_for("the timers", lambda: lost(shop) == NAMES)
+
+
+def test_one_order_ends_the_hold_of_all_shards(shop: Shop) -> None:
+    open_shop(shop)
+    restart_on(shop, 60)
+    await_hold(shop)
+    order(shop, "gus", START + 60 * DAY)
+    shop.wait_for("the timers", lambda: lost(shop) == NAMES)
+
+
+def test_a_quiet_shop_needs_no_confirmation(shop: Shop) -> None:
+    open_shop(shop)
+    for day in 25, 50:
+        restart_on(shop, day)
+    shop.wait_for("the timers", lambda: lost(shop) == NAMES)
+
+
+def test_a_state_ahead_of_the_clock_names_its_repair(shop: Shop) -> None:
+    open_shop(shop)
+    restart_on(shop, 2)
+    order(shop, "gus", START)
+    restart_on(shop, 1)
+    shop.wait_for("the problem", lambda: has_problem(shop, "state_ahead"))
+    expect_words(shop.rfmd("status", None), "rfmd recount --keep-orders")
+    shop.stop()
+    shop.rfmd("recount --keep-orders --accept-loss")
+    shop.start()
+    shop.fast_forward("the customers", lambda: "gus" in shop.totals())
+    assert not has_problem(shop, "state_ahead")
