@@ -103,8 +103,10 @@ class Repair:
 def test_the_same_file_changes_nothing_in_a_shop_that_lives_on_files(shop: Shop) -> None:
     repair = Repair(shop, contact={"wait_for_orders": True})
     repair.recount()
+    shop.wait_for("the problem", lambda: "wait for the import" in shop.rfmd("status", None))
     repair.send(FILE)
-    repair.await_corrections(after=HOUR)
+    repair.await_corrections(after=20)
+    shop.wait_for("its end", lambda: "wait for the import" not in shop.rfmd("status", None))
     repair.check()
     expect({event["id"] for event in repair.till.events()}, repair.earlier_events)
 

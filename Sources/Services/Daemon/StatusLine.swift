@@ -30,7 +30,6 @@ enum StatusLine {
             line += ", \(reason.name) \(counts[reason])" + terms.clusterDetail(" in \(fullShardCount.counted("shard"))")
         }
         if totals.snapshotWaits > 0 { line += ", snapshot waits \(totals.snapshotWaits)" }
-        if shards.contains(where: \.isAwaitingImport) { line += "; events wait for the import after the recount" }
         if let intake { line += "; \(text(intake: intake))" }
         return line
     }

@@ -79,6 +79,8 @@ final class CatchUp {
     /// Adds another part of the same recount.
     func add(_ part: CatchUp) {
         publishedUpTo = max(publishedUpTo, part.publishedUpTo)
+        // Each part expects all orders of its former shard, so the sum is never too low.
+        importWait?.missingOrders += part.importWait?.missingOrders ?? 0
         importWait = importWait ?? part.importWait
         newcomers.formUnion(part.newcomers)
         records.merge(part.records) { $1 }
@@ -102,7 +104,10 @@ final class CatchUp {
         }
         buffer.append(UInt32(newcomers.count))
         for id in sortedNewcomers { buffer.appendShortText(id) }
-        if let importWait { buffer.append(importWait.until) }
+        if let importWait {
+            buffer.append(importWait.until)
+            buffer.append(importWait.missingOrders)
+        }
     }
 
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -117,9 +122,14 @@ final class CatchUp {
             playbookStarts[name] = try reader.read(Int64.self)
         }
         for _ in 0..<(try reader.read(UInt32.self)) { newcomers.insert(try reader.readShortText()) }
-        if flags & 8 != 0 { importWait = ImportWait(until: try reader.read(Int64.self), hasBegun: flags & 16 != 0) }
+        if flags & 8 != 0 {
+            importWait = ImportWait(
+                until: try reader.read(Int64.self), missingOrders: try reader.read(Int64.self),
+                hasBegun: flags & 16 != 0)
+        }
         let maxFlags: UInt8 = importWait == nil ? 7 : 31
-        guard flags <= maxFlags, position >= -1, publishedUpTo <= Limits.latestTime else {
+        let isCountValid = (0..<1 << 48).contains(importWait?.missingOrders ?? 0)
+        guard flags <= maxFlags, isCountValid, position >= -1, publishedUpTo <= Limits.latestTime else {
             throw .init(offset: reader.offset)
         }
     }

@@ -9,6 +9,7 @@ package struct HealthProblem: Equatable, Sendable {
         case serviceSilent = "service_silent"
         case clockLeapt = "clock_leapt"
         case stateAhead = "state_ahead"
+        case importAwaited = "import_awaited"
         case diskNearlyFull = "disk_nearly_full"
         case lagHigh = "lag_high"
         case memoryNearlyFull = "memory_nearly_full"

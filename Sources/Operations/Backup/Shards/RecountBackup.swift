@@ -82,7 +82,7 @@ package struct RecountBackup {
         let isComplete = backup.stateOmissions.isEmpty
         let announcedUpTo = isWallClock ? now : min(now, old.clock ?? Limits.earliestTime)
         engine.beginRecount(at: now, announcedUpTo: announcedUpTo, isComplete: isComplete)
-        if deletesImports && old.dependsOnImport { engine.awaitImport() }
+        if deletesImports { engine.awaitImport(ofOrders: old.importedOrderCount) }
         func note(_ id: UnsafeRawBufferPointer, _ announcements: [Announcement]) {
             if !erased.covers(id, in: old) { engine.noteAnnounced(announcements, for: id) }
         }

@@ -34,6 +34,7 @@ extension RecordApplier {
         if record.kind == .filler { return .control }
         let knownAt = min(context.timestamp ?? context.wallTime, context.wallTime)
         if record.kind.isAboutOrders {
+            if record.kind == .importEnds { engine.noteEndOfImport(readAt: context.wallTime) }
             noteOrders(record, at: version.clockMode == .wall ? knownAt : nil)
             return .control
         }
