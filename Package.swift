@@ -218,7 +218,7 @@ let package = Package(
             "Services/Hosting",
             [
                 "Model", "Codec", "Threads", "TextIO", "Processes", "Telemetry", "HTTPServer", "HTTPClient", "Intake",
-                "Worker", "KafkaTransport", "Feed", "Delivery", "Reporting", "Cockpit", "Settings", "Config",
+                "Worker", "KafkaTransport", "Feed", "Delivery", "Reporting", "Cockpit", "Settings", "Config", "Folders",
             ]),
         library(
             "Services/Receiver",

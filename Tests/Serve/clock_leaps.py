@@ -1,6 +1,7 @@
 """The machine's clock leaps by months, rightly or wrongly. A customer is lost after 45 days without an order."""
 
 from health import kinds
+from processes import request
 from served_shop import Shop, expect, expect_words
 from silence import instant
 
@@ -41,6 +42,7 @@ def has_problem(shop: Shop, kind: str) -> bool:
 def await_hold(shop: Shop) -> None:
     shop.wait_for("the held leap", lambda: has_problem(shop, "clock_leapt"))
     expect_words(shop.rfmd("status", None), "rfmd resume --clock-is-right")
+    shop.wait_for("the sender's report", lambda: "clock_leapt" in request(shop.ports["sender"], "/health")[1])
 
 
 def test_a_wrong_clock_at_a_start_costs_no_customer_and_no_backup(shop: Shop) -> None:

@@ -12,6 +12,7 @@ struct DeliveryEndpoints {
     /// Whether every running destination has stored its starting offsets.
     var hasStartingOffsets: Bool
     var orphans: [OrphanedMessages] = []
+    var clockProblems: [HealthProblem] = []
 
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
@@ -38,7 +39,7 @@ struct DeliveryEndpoints {
             let text = "messages wait for the destination '\($0.destination)', which is no longer configured"
             return HealthProblem(.messagesOrphaned, text, remedy: "run 'rfmd deliver move' or 'rfmd deliver discard'")
         }
-        return paused + orphaned
+        return paused + orphaned + clockProblems
     }
 
     var metrics: String {

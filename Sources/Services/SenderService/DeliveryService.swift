@@ -45,6 +45,7 @@ package final class DeliveryService: Sendable {
     private let lock: SenderLock
     /// The values of the keys that are read only at start-up.
     private let startedWith: Configuration
+    private let clock: TrustedClock
     /// Follows the topic of erased customer ids. It is set only if erasure is configured.
     private let watch: ErasureWatch?
     private let versions: VersionsWatch
@@ -78,6 +79,7 @@ package final class DeliveryService: Sendable {
             instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler())
         (self.client, self.logger) = (client, logger)
         startedWith = configuration
+        clock = TrustedClock(known: KnownTime(configuration.settings))
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
         hasBackups = configuration.settings.backup.folder != nil
         versions = VersionsWatch(configuration, client, logger)
@@ -202,7 +204,7 @@ package final class DeliveryService: Sendable {
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsLedger ? versions.start(isRequired: mayBePaused) : nil,
-                    clock: TrustedClock(known: KnownTime(startedWith.settings)),
+                    clock: clock,
                     inboxes: { [versions, folder] in
                         InboxGuard(
                             rules: { versions.inboxRules },
@@ -269,7 +271,8 @@ package final class DeliveryService: Sendable {
     var statusJSON: String { DestinationStatus.json(statuses, orphans: orphans) }
 
     var endpoints: DeliveryEndpoints {
-        DeliveryEndpoints(statuses: statuses, hasStartingOffsets: hasStartingOffsets, orphans: orphans)
+        DeliveryEndpoints(
+            statuses: statuses, hasStartingOffsets: hasStartingOffsets, orphans: orphans, clockProblems: clock.problems)
     }
 
     package func post(on board: StatusBoard) {

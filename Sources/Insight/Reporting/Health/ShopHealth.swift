@@ -28,7 +28,8 @@ package struct ShopHealth: Sendable {
         let own = (try? daemon.get()) ?? ServiceStatus()
         let all = others + [own]
         self.daemon = daemon.map(\.daemon)
-        problems = all.flatMap(\.problems).gravestFirst
+        // Services on one machine may see the same problem.
+        problems = (others.flatMap(\.problems).filter { !own.problems.contains($0) } + own.problems).gravestFirst
         unknownPaths = all.flatMap(\.unknownPaths)
         sources = own.sources
         sources?.refusals = all.flatMap(\.refusals)

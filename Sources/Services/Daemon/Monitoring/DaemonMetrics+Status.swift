@@ -5,7 +5,6 @@ import Hosting
 import Model
 import Processes
 import Reporting
-import Threads
 import Worker
 
 extension DaemonMetrics {
@@ -69,10 +68,6 @@ extension DaemonMetrics {
     }
 
     private var clockProblems: [HealthProblem] {
-        if let heldAt {
-            let text = "timers and messages wait, because \(KnownTime.describeLeap(from: heldAt, to: now))"
-            return [HealthProblem(.clockLeapt, text, remedy: KnownTime.remedy)]
-        }
         let latest = workers.flatMap(\.shards).compactMap(\.clock).max()
         guard usesWallClock, let latest, latest > now + Self.maxStateLead else { return [] }
         let text = "customers are evaluated as of \(CivilTime.text(latest)), which is ahead of the clock"

@@ -58,8 +58,6 @@ struct DaemonMetrics {
     var monotonicNow = TrustedClock.monotonic()
     /// When no shard last had a lag, on that clock.
     var caughtUpAt: Int64 = 0
-    /// The known time, while a leap of the clock is held.
-    var heldAt: Int64?
     var usesWallClock = false
 
     var text: String {

@@ -72,7 +72,7 @@ package final class HealthEndpoints: Sendable {
             areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
             backups: settings.backups?.status(), otherProblems: diskProblems + otherServices().problems)
         metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
-        metrics.heldAt = service?.clock.heldAt
+        metrics.otherProblems += service?.clock.problems ?? []
         if let version = service?.edited.compiled.version {
             metrics.settings.playbooks = version.playbooks
             metrics.usesWallClock = version.clockMode == .wall

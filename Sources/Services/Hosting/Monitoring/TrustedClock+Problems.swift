@@ -1,0 +1,13 @@
+// The daemon and the sender each report a leap of their own clock, because they may run on different machines.
+import Folders
+import Model
+import Reporting
+import Threads
+
+extension TrustedClock {
+    package var problems: [HealthProblem] {
+        guard let heldAt else { return [] }
+        let text = "timers and messages wait, because the clock has leapt ahead from \(CivilTime.text(heldAt))"
+        return [HealthProblem(.clockLeapt, text, remedy: KnownTime.remedy)]
+    }
+}
