@@ -13,7 +13,7 @@ LADDER = [{"name": "tier", "rungs": [{"name": "active", "when": "recency < 45"},
 
 def order(shop: Shop, name: str, seconds: int) -> None:
     event = {"type": "purchase", "event_id": name, "occurred_at": instant(seconds), "customer_id": name, "amount": "5"}
-    expect(shop.post(event), 200)
+    expect(shop.post(event | {"order_id": name}), 200)
     shop.wait_for(f"the order of {name}", lambda: name in shop.totals())
 
 
@@ -61,6 +61,16 @@ def test_a_wrong_clock_at_a_start_costs_no_customer_and_no_backup(shop: Shop) ->
     shop.wait_for("the latest event", lambda: ("hal", "active") in shop.crm.moves())
     expect(lost(shop), [])
     assert not has_problem(shop, "clock_leapt") and not has_problem(shop, "state_ahead")
+
+
+def test_a_wrong_clock_at_a_start_costs_no_owner_of_an_order(shop: Shop) -> None:
+    open_shop(shop, inputs=[{"topic": "shop.events", "fields": {"customer_id": ["/customer_id", {"of": "order"}]}}])
+    restart_on(shop, 500)
+    order(shop, "gus", START)
+    restart_on(shop, 1)
+    refund = {"type": "refund", "event_id": "r", "order_id": "ann", "amount": "2", "occurred_at": instant(START + DAY)}
+    expect(shop.post(refund), 200)
+    shop.wait_for("the refund", lambda: shop.totals().get("ann") == (1, 300))
 
 
 def test_an_operator_confirms_a_leap_of_a_running_clock(shop: Shop) -> None:

@@ -158,7 +158,7 @@ package final class RunningDestination: DestinationRunner {
             let sender = try Sender(
                 destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
                 refusals: refusals, inboxes: inboxes,
-                now: { [clock] in clock.heldAt ?? clock.now() },
+                now: clock.knownNow,
                 actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
             while senderThread.shouldRun && clock.heldAt == nil {
                 try sender.step()

@@ -37,10 +37,11 @@ extension StoreEraser {
                 report("\(path): \(error.text)")
             }
         }
+        let clock = TrustedClock(known: KnownTime(configuration.settings))
         let eraser = StoreEraser(
             erased, followUps: followUps, campaigns: stores.campaigns?.store, period: policy.period,
             deleteCopies: {
-                ServiceFile.deleteExpiredCopies(in: folder, policy, now: TrustedClock.systemClocks().real)
+                ServiceFile.deleteExpiredCopies(in: folder, policy, now: clock.knownNow())
             },
             reportProblem: report)
         if let history = stores.history { eraser.attach(history) }

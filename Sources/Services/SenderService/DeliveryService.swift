@@ -79,8 +79,9 @@ package final class DeliveryService: Sendable {
             instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler())
         (self.client, self.logger) = (client, logger)
         startedWith = configuration
-        clock = TrustedClock(known: KnownTime(configuration.settings))
-        watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger) }
+        let clock = TrustedClock(known: KnownTime(configuration.settings))
+        self.clock = clock
+        watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger, clock: clock) }
         hasBackups = configuration.settings.backup.folder != nil
         versions = VersionsWatch(configuration, client, logger)
         orphanWatch = OrphanWatch(configuration, client, logger)

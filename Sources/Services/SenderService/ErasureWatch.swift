@@ -13,7 +13,7 @@ import Worker
 final class ErasureWatch: Sendable {
     private let folder: String
     private let logger: Logger
-    private let clock = TrustedClock()
+    private let clock: TrustedClock
     private let state: Mutex<KnownErasures>
     /// The running destinations, which sweep their own queues. The lock is held while an idle queue is being swept.
     private let running = Mutex<Set<String>>([])
@@ -23,7 +23,8 @@ final class ErasureWatch: Sendable {
     /// The polling interval in ms.
     private static let pollInterval: Int64 = 500
 
-    init(_ policy: ErasurePolicy, folder: String, _ logger: Logger) {
+    init(_ policy: ErasurePolicy, folder: String, _ logger: Logger, clock: TrustedClock = TrustedClock()) {
+        self.clock = clock
         (self.folder, self.logger) = (folder, logger)
         state = Mutex(KnownErasures(policy))
     }
@@ -38,7 +39,7 @@ final class ErasureWatch: Sendable {
             sweeper.repeatUntilStopped(pause: ErasureWatch.pollInterval) {
                 let (known, elapsed) = (self.known, clock.elapsed())
                 if elapsed - sweptAt >= min(known.sweepInterval, known.revision == revision ? .max : 5_000) {
-                    sweepIdleQueues(known, now: clock.now())
+                    sweepIdleQueues(known, now: clock.knownNow())
                     (revision, sweptAt) = (known.revision, clock.elapsed())
                 }
             }

@@ -84,6 +84,12 @@ package final class TrustedClock: Sendable {
     /// nothing may be deleted for its age.
     package var heldAt: Int64? { known?.holding(now()) }
 
+    /// Returns the time by which ages are measured: `now()`, or the known time while a leap is held.
+    package func knownNow() -> Int64 {
+        let time = now()
+        return known?.holding(time) ?? time
+    }
+
     /// Returns `now()`, or nil while a leap is held.
     package func confirmedNow() -> Int64? {
         let time = now()

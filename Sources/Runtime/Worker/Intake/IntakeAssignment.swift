@@ -78,7 +78,7 @@ final class IntakeAssignment {
                 try IntakeAssignment.abortHangingTransactions(options, ports, member, reader, committer)
             } catch { throw .transport(error) }
             let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
-            var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.now())
+            var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.knownNow())
             try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
             if state.partitioner == nil {
@@ -94,7 +94,7 @@ final class IntakeAssignment {
             committer.stop()
             throw error
         }
-        let watch = SourceWatch(options.watch, records: state.watchRecords, now: ports.clock.now())
+        let watch = SourceWatch(options.watch, records: state.watchRecords, now: ports.clock.knownNow())
         mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity, watch: watch)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
         committedCounts = previousCounts

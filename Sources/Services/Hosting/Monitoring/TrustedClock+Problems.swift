@@ -1,4 +1,4 @@
-// The daemon and the sender each report a leap of their own clock, because they may run on different machines.
+// The daemon and the sender each report a held leap, because a sender may be left with the note of a daemon that has moved.
 import Folders
 import Model
 import Reporting
