@@ -22,9 +22,11 @@ def test_an_odd_call_costs_no_other(shop: Shop) -> None:
     shop.check_totals()
 
 
-def test_an_array_has_at_most_ten_thousand_objects(shop: Shop) -> None:
+def test_a_compressed_array_has_at_most_ten_thousand_objects(shop: Shop) -> None:
     shop.start()
-    expect(shop.post([{}] * 10_001), 413)
+    objects = [{}] * 10_001
+    expect(post_compressed(shop, "/orders", json.dumps(objects), Authorization=f"Bearer {TOKEN}"), 413)
+    expect(shop.post(objects), 200)
 
 
 def post_compressed(shop: Shop, path: str, text: str, **headers: str) -> int:

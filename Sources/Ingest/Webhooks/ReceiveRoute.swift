@@ -82,7 +82,7 @@ package struct ReceiveRoute: Sendable {
         let body = unpacked ?? sent
         let tracker = kind.acceptsWriteKeys ? TrackerRequest(headers: headers, body: body) : nil
         if let tracker, tracker.hasKey(among: keys) {
-            return try split(tracker.body, isFromLibrary: true)
+            return try split(tracker.body, isFromLibrary: true, isLimited: true)
         }
         var refusal = kind.refusal(headers: headers, body: sent, keys: keys, now: now)
         // The signature may have been made before the body was compressed.
@@ -90,20 +90,22 @@ package struct ReceiveRoute: Sendable {
             refusal = kind.refusal(headers: headers, body: unpacked, keys: keys, now: now)
         }
         if let refusal { throw refusal == .unsigned && tracker?.writeKeys.isEmpty == false ? .forged : refusal }
-        return try split(body, isFromLibrary: false)
+        // The size of an uncompressed body limits its array well enough, unless the key is public.
+        return try split(body, isFromLibrary: false, isLimited: unpacked != nil || isLimitedToClicks)
     }
 
     /// Returns the text of each call in a library's batch, or of each object in an array, and otherwise the whole body.
     /// The mapping rejects a record as a whole, so an unusable call must not share its record with others.
-    private func split(_ body: [UInt8], isFromLibrary: Bool) throws(Refusal) -> [[UInt8]] {
+    private func split(_ body: [UInt8], isFromLibrary: Bool, isLimited: Bool) throws(Refusal) -> [[UInt8]] {
         guard isFromLibrary || splitsArrays else { return [body] }
         let root = JSONOutline(body[...])
         let batch = isFromLibrary ? root.member("batch") : nil
         let list = batch ?? (splitsArrays ? root : nil)
-        guard let calls = list?.elements(atMost: TrackerRequest.maxCalls + 1),
+        let limit = isLimited ? TrackerRequest.maxCalls : body.count
+        guard let calls = list?.elements(atMost: limit + 1),
             batch != nil || calls.allSatisfy(\.isObject)
         else { return [body] }
-        if calls.count > TrackerRequest.maxCalls { throw .tooLarge }
+        if calls.count > limit { throw .tooLarge }
         return calls.map { Array($0.bytes) }
     }
 }
