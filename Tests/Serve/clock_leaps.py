@@ -43,6 +43,7 @@ def await_hold(shop: Shop) -> None:
     shop.wait_for("the held leap", lambda: has_problem(shop, "clock_leapt"))
     expect_words(shop.rfmd("status", None), "rfmd resume --clock-is-right")
     shop.wait_for("the sender's report", lambda: "clock_leapt" in request(shop.ports["sender"], "/health")[1])
+    expect(request(shop.ports["sender"], "/readyz")[0], 200)
 
 
 def test_a_wrong_clock_at_a_start_costs_no_customer_and_no_backup(shop: Shop) -> None:
