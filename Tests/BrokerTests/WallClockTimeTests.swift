@@ -47,6 +47,8 @@ extension TransportTests {
             }.awaitReady()
             let collector = try JournalCollector(fixture)
             let producer = try fixture.producer()
+            // A click's time is rounded down to the second. Its first timer must not be due as soon as it is sent.
+            Thread.sleep(until: Date(timeIntervalSince1970: Date().timeIntervalSince1970.rounded(.up) + 0.01))
             try producer.send(
                 (0..<200).map { NewRecord("c\($0)", click("c\($0)", "e\($0)", now())) }, to: fixture.inputs[0])
             try fixture.awaitEvents("all customers to be cold", daemon) { events in
