@@ -118,11 +118,14 @@ package final class Follower: Sendable {
     }
 
     /// Runs the pending queries on the shards that are at a batch boundary. Must be called on the follower's thread.
-    func runQueries(_ shards: [FollowedShard], _ source: any RecordSource) {
+    /// `first` is called only if there are any.
+    func runQueries(_ shards: [FollowedShard], _ source: any RecordSource, first: () -> Void) {
         let waiting = state.withLock { state in
             defer { state.queries = [] }
             return state.queries
         }
+        if waiting.isEmpty { return }
+        first()
         var unfinished: [PendingQuery] = []
         for var query in waiting {
             for followed in shards where query.remaining.contains(followed.index) {

@@ -132,9 +132,13 @@ final class FollowerSession {
 
     /// Runs the pending queries and publishes the status of the shards.
     private func serveQueriesAndStatus() {
-        follower.runQueries(shards, source)
         let now = ports.clock.elapsed()
-        guard now >= nextStatusAt else { return }
+        // Whoever has a result may ask the status what it lacks, so the status must not be the older of the two.
+        follower.runQueries(shards, source, first: { publishStatus(at: now) })
+        if now >= nextStatusAt { publishStatus(at: now) }
+    }
+
+    private func publishStatus(at now: Int64) {
         nextStatusAt = now + FollowerSession.statusIntervalMilliseconds
         let status = shards.map { followed in
             FollowerStatus.Shard(

@@ -68,7 +68,11 @@ final class SimulatedCockpit: @unchecked Sendable {
             world.scheduler.after(milliseconds) { process.isCutOff = false }
         default:
             for follower in process.followers {
-                follower.queryShards({ [self] in recordObservation($0, process.name) }, finally: { _ in })
+                follower.queryShards { [self, unowned follower] in
+                    checkStatus(of: follower, describes: $0)
+                    recordObservation($0, process.name)
+                } finally: { _ in
+                }
             }
         }
     }
@@ -111,6 +115,12 @@ final class SimulatedCockpit: @unchecked Sendable {
     }
 
     // MARK: Queries
+
+    private func checkStatus(of follower: Follower, describes shard: ShardView) {
+        let status = follower.status.shards.first { $0.index == shard.index }
+        if status?.problem == nil && status?.batch == shard.batch { return }
+        world.report("the follower's status of shard \(shard.index) is older than its answer to a query")
+    }
 
     private func recordObservation(_ shard: ShardView, _ name: String) {
         guard let chain = shard.chain else { preconditionFailure("a followed shard must have a chain digest") }
