@@ -14,15 +14,15 @@ import Threads
 import Topics
 import Worker
 
-package struct ImportFitter {
-    private let configuration: Configuration
-
-    package init(_ configuration: Configuration) { self.configuration = configuration }
+struct ImportFitter {
+    let configuration: Configuration
+    let client: any Brokers
+    let clock: TrustedClock
 
     /// Returns true if the rules need a fit and the group has none.
-    package func isFitMissing() throws(TextFailure) -> Bool {
+    func isFitMissing() throws(TextFailure) -> Bool {
         guard configuration.rules.needsFit else { return false }
-        return try VersionsTopic(configuration)?.read().fits.inForce(for: configuration.compiled) == nil
+        return try VersionsTopic(configuration, on: client)?.read().fits.inForce(for: configuration.compiled) == nil
     }
 
     /// If the group has no fit, computes one from the imported events and publishes it. Then waits until the group has
@@ -32,7 +32,7 @@ package struct ImportFitter {
         _ importer: Importer, input: String, options: SendingOptions, report: (String) -> Void
     ) throws(TextFailure) {
         guard configuration.rules.needsFit else { return report("The rules do not need a fit\n") }
-        guard let topic = try VersionsTopic(configuration) else {
+        guard let topic = try VersionsTopic(configuration, on: client) else {
             throw TextFailure(
                 text:
                     "nothing was sent: there is no topic '\(configuration.outputs.versions)' for the fit yet. Start `\(options.startCommand)` first to create it"
@@ -49,7 +49,7 @@ package struct ImportFitter {
             report("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer"))\n")
         }
         // Wait for an existing fit too, because an earlier run may have published it and then given up waiting.
-        try FitAdoption(configuration).wait(options.reporter)
+        try FitAdoption(configuration.outputs, client, clock).wait(options.reporter)
     }
 
     private func fit(on importer: Importer, input: String) -> Fit {
@@ -70,7 +70,7 @@ package struct ImportFitter {
                 engine.effectCount = 0
             } while !engine.isSettled
         }
-        let now = TrustedClock().now()
+        let now = clock.now()
         var context = RecordContext(input: index, key: nil, timestamp: nil, wallTime: now)
         context.isBackfill = true
         var count = 0

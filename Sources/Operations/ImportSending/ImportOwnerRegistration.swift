@@ -6,7 +6,6 @@ import Config
 import Import
 import Intake
 import Model
-import Threads
 import Topics
 import Worker
 
@@ -54,7 +53,7 @@ struct ImportOwnerRegistration {
 
     /// Writes the orders' owners to the intake's topic. Returns false if the user lacks the ACLs, in which case
     /// the intake does not learn about the orders.
-    func register(_ importer: Importer) throws(TransportFailure) -> Bool {
+    func register(_ importer: Importer, now: Int64) throws(TransportFailure) -> Bool {
         let (keepsSales, shops) = (keepsSales(of: importer), configuration.registeredShops(shopName))
         guard shop != nil || keepsSales else { return true }
         do throws(TransportFailure) {
@@ -64,7 +63,7 @@ struct ImportOwnerRegistration {
             // all of them are, because the daemon keeps even an old order for a while after it was imported, and the
             // order can be moved during that time.
             let retention = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
-            let since = movesOrders || keepsSales ? .min : TrustedClock().now() - retention
+            let since = movesOrders || keepsSales ? .min : now - retention
             let partition = TopicPartition(topic: configuration.outputs.intake, partition: 0)
             let value = ByteBuffer()
             var count = 0

@@ -31,6 +31,7 @@ package struct ImportSender {
 
     private let configuration: Configuration
     private let client: any Brokers
+    private let clock: TrustedClock
     private let progress: ImportProgress
     private let options: SendingOptions
 
@@ -38,10 +39,19 @@ package struct ImportSender {
     private static let reloadMilliseconds: Int64 = 3_000
 
     private var hasIntake: Bool { !configuration.sources.isEmpty }
+    private var fitter: ImportFitter { ImportFitter(configuration: configuration, client: client, clock: clock) }
 
-    package init(_ configuration: Configuration, _ options: SendingOptions) {
+    /// Whether the rules need a fit and have none. It is false if this user may not read the published fits.
+    package var isFitMissing: Bool { (try? fitter.isFitMissing()) == true }
+
+    /// The sender reaches the topics only through `brokers`, which are the configured ones unless they are given.
+    package init(
+        _ configuration: Configuration, _ options: SendingOptions, on brokers: (any Brokers)? = nil,
+        clock: TrustedClock = TrustedClock()
+    ) {
         (self.configuration, self.options) = (configuration, options)
-        client = configuration.brokers(instance: "import")
+        client = brokers ?? configuration.brokers(instance: "import")
+        self.clock = clock
         progress = options.progress
     }
 
@@ -57,7 +67,7 @@ package struct ImportSender {
                     "nothing was sent: no configured input accepts rfmd's native events. Add one: - { topic: shop.history }"
             )
         }
-        let live = try LiveTopics(configuration, options.reporter)
+        let live = try LiveTopics(configuration, options.reporter, on: client)
         var isPrepared = false
         defer { if !isPrepared { live.close() } }
         guard let partitions = live.counts[topic] else {
@@ -129,14 +139,14 @@ package struct ImportSender {
         progress.update(.sending, rows: 0)
         progress.end()
         if options.fitsFirst {
-            try ImportFitter(configuration).activateFitIfMissing(
+            try fitter.activateFitIfMissing(
                 importer, input: hasIntake ? configuration.outputs.events : topic,
                 options: options, report: report)
         }
         do throws(TransportFailure) {
             // Register the customers before sending the orders. Otherwise an order that the shop updates in between
             // could be attributed to two customers.
-            let isRegistered = try destination.registration.register(importer)
+            let isRegistered = try destination.registration.register(importer, now: clock.now())
             let count = try write(importer, to: topic, destination.partitions, destination.partitioner)
             let hint =
                 isRegistered
@@ -245,11 +255,11 @@ package struct ImportSender {
 
     /// Warns if the file declares attributes or dimensions that the running daemon does not know, and so would drop.
     private func unloadedNamesWarning(_ importer: Importer, _ live: LiveTopics) -> String {
-        let (names, deadline) = (importer.namesWithColumns, TrustedClock.monotonic() + Self.reloadMilliseconds)
+        let (names, deadline) = (importer.namesWithColumns, clock.elapsed() + Self.reloadMilliseconds)
         var unknown: [String] = []
         func isBehind() throws(TransportFailure) -> Bool {
             let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
-                if TrustedClock.monotonic() > deadline + Self.reloadMilliseconds { throw .retriable("no answer") }
+                if clock.elapsed() > deadline + Self.reloadMilliseconds { throw .retriable("no answer") }
             }
             guard try client.groupHasMembers() else { return false }
             return try live.reader.allShards(of: client, configuration.outputs, progress: progress) { version in
@@ -260,12 +270,12 @@ package struct ImportSender {
         }
         // This user need not be allowed to read the journal.
         while !names.isEmpty, (try? isBehind()) == true {
-            if TrustedClock.monotonic() > deadline {
+            if clock.elapsed() > deadline {
                 return
                     "Warning: the running rfmd has not loaded this configuration, so it drops \(unknown.joined(separator: ", ")). "
                     + "Run `rfmd reload\(options.configOption)`, and send the same files again\n"
             }
-            usleep(200_000)
+            clock.sleep(200)
         }
         return ""
     }
@@ -281,7 +291,7 @@ package struct ImportSender {
         var waiting: [String: Int] = [:]
         // A mapper that knows no order rejects such a record again, and names the order.
         let mappers = inputs.map { OfflineMapper($0, owners: OrderOwnerIndex(isStored: false), configuration.registry) }
-        let (bytes, now) = (ByteBuffer(), TrustedClock().now())
+        let (bytes, now) = (ByteBuffer(), clock.now())
         try queue.forEachDeadLetter { letter in
             guard letter.reason == RejectionReason.missingField.name, !letter.isReplayed, letter.supersededBy == nil,
                 let input = inputs.firstIndex(where: { $0.topic == letter.source.topic })

@@ -10,7 +10,6 @@
 // therefore shows which rules the shard uses.
 import Codec
 import Config
-import Glibc
 import Model
 import Offline
 import TextIO
@@ -19,14 +18,17 @@ import Worker
 
 package struct FitAdoption {
     private let client: any Brokers
+    private let clock: TrustedClock
     private let topics: OutputTopics
     /// Longer than the default session timeout of 45 s, because a stopped daemon remains a group member until its
     /// session expires.
     private static let timeoutMilliseconds: Int64 = 90_000
     private static let noticeMilliseconds: Int64 = 5_000
 
-    package init(_ configuration: Configuration) {
-        (client, topics) = (configuration.brokers(instance: "import"), configuration.outputs)
+    package init(_ topics: OutputTopics, _ client: any Brokers, _ clock: TrustedClock) {
+        self.topics = topics
+        self.client = client
+        self.clock = clock
     }
 
     /// Returns once the fit has been adopted, and throws on timeout. Call it after the fit has been published.
@@ -49,10 +51,10 @@ package struct FitAdoption {
     private func poll(_ reporter: Reporter) throws(TransportFailure) -> Bool {
         let reader = try client.reader()
         defer { reader.close() }
-        let start = TrustedClock.monotonic()
+        let start = clock.elapsed()
         var hasReportedWait = false
         while true {
-            let waited = TrustedClock.monotonic() - start
+            let waited = clock.elapsed() - start
             let isLate = waited > FitAdoption.timeoutMilliseconds
             do throws(TransportFailure) {
                 if try !client.groupHasMembers() { return true }
@@ -66,14 +68,14 @@ package struct FitAdoption {
                 reporter.notice("Waiting for the running rfmd to apply the fit\n")
                 hasReportedWait = true
             }
-            usleep(500_000)
+            clock.sleep(500)
         }
     }
 
     private func allShardsHaveAFit(_ reader: any TopicReader, until deadline: Int64) throws(TransportFailure) -> Bool {
         // A read waits for open transactions, so it needs a time limit of its own.
         let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
-            if TrustedClock.monotonic() > deadline + FitAdoption.noticeMilliseconds {
+            if clock.elapsed() > deadline + FitAdoption.noticeMilliseconds {
                 throw .retriable("the daemon still has an open transaction")
             }
         }

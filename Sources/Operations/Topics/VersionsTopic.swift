@@ -14,8 +14,8 @@ package struct VersionsTopic {
     private let name: String
 
     /// Returns nil if the topic does not exist. Only the daemon creates it, because it must be compacted.
-    package init?(_ configuration: Configuration) throws(TextFailure) {
-        let (client, name) = (configuration.brokers(instance: "fit"), configuration.outputs.versions)
+    package init?(_ configuration: Configuration, on brokers: (any Brokers)? = nil) throws(TextFailure) {
+        let (client, name) = (brokers ?? configuration.brokers(instance: "fit"), configuration.outputs.versions)
         if try client.ask(client.topics())[name] == nil { return nil }
         (self.client, self.name) = (client, name)
     }

@@ -139,7 +139,8 @@ final class RestartingIntake {
         (environment.identity, environment.schema) = (configuration.identity, configuration.version.schema)
         let importer = try Importer(files.map { try DiskFile($0) }, choices, environment)
         if importer.isEmpty { return }
-        let sender = ImportSender(configuration, SendingOptions(.terminal))
+        let clock = TrustedClock(sources: { (real: now, monotonic: 0) })
+        let sender = ImportSender(configuration, SendingOptions(.terminal), on: log, clock: clock)
         let destination = try sender.prepare(importer) { _ in }
         _ = try sender.send(importer, to: destination) { _ in }
         destination.live.close()

@@ -108,6 +108,7 @@ enum ImportCommand {
         if !isDryRun { try requireProfileTime(importer) }
         report(try write(importer, to: file, invocation))
         var (comparison, sent): (ImportComparison?, Int?)
+        var isFitMissing = false
         if sends || compares {
             guard let configuration else {
                 throw TextFailure(
@@ -127,6 +128,7 @@ enum ImportCommand {
                 }
             }
             if sends { sent = try sender.send(importer, to: destination, report: report) }
+            isFitMissing = sends && !invocation.printsImportAsJSON && sender.isFitMissing
         }
         if invocation.printsImportAsJSON {
             return ImportJSON.print(imported, report: text) { json in
@@ -136,9 +138,6 @@ enum ImportCommand {
         }
         let next = ImportNextStep(invocation, imported.options)
         if sends, let configuration {
-            // The orders have been sent, so do not fail if this user lacks permission to read the published fits (churn
-            // models).
-            let isFitMissing = (try? ImportFitter(configuration).isFitMissing()) == true
             let hasOrderFiles = !invocation.operands.isEmpty
             if hasOrderFiles && configuration.watchOptions.mayLiveOnFiles && !invocation.flags.contains("announce") {
                 report("Add --announce for later files, so that they raise warnings and start playbooks\n")

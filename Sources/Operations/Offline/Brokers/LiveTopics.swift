@@ -14,9 +14,12 @@ package final class LiveTopics {
     package let reporter: Reporter
 
     /// With `forIdentity`, the reader uses the intake's group, whose committed offsets show which requests have been read.
-    package init(_ configuration: Configuration, _ reporter: Reporter, forIdentity: Bool = false) throws(TextFailure) {
-        let client = configuration.brokers(instance: forIdentity ? "identity" : "look")
-        (brokers, outputs, self.reporter) = (client, configuration.outputs, reporter)
+    package init(
+        _ configuration: Configuration, _ reporter: Reporter, on brokers: (any Brokers)? = nil,
+        forIdentity: Bool = false
+    ) throws(TextFailure) {
+        let client = brokers ?? configuration.brokers(instance: forIdentity ? "identity" : "look")
+        (self.brokers, outputs, self.reporter) = (client, configuration.outputs, reporter)
         counts = try client.ask(client.topics())
         reader = try client.ask((forIdentity ? client.ofIntake : client).reader())
     }
