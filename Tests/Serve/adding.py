@@ -90,6 +90,20 @@ def test_a_setting_that_a_start_would_refuse_is_not_saved(shop: Shop) -> None:
     expect(shop.config.read_text(), before)
 
 
+def test_a_copied_format_counts_as_its_original(shop: Shop) -> None:
+    for kind in ["shopify", "stripe"]:
+        shop.shell(f"{shlex.quote(RFMD)} formats {kind} > {shop.folder}/my-{kind}.yaml")
+    secret = shop.folder / "issued"
+    secret.write_text("a-secret-of-the-vendor\n")
+    command = f"add source shopify --secret-file {secret}"
+    for orders, payments in [("shopify", "stripe"), ("./my-shopify.yaml", "./my-stripe.yaml")]:
+        shop.configure(inputs=[{"topic": "sold", "format": orders}, {"topic": "paid", "format": payments}], receive={})
+        expect_words(shop.rfmd(command), "orders/create", "add source stripe --topic paid --set overlap=likely")
+        expect_words(shop.config.read_text(), "path: /shopify, topic: sold")
+        expect_words(shop.rfmd(f"{command} --name de"), "a shop of its own")
+        expect_words(shop.config.read_text(), "shop: de, prefix: de-")
+
+
 def test_a_mistyped_path_is_shown_whatever_else_arrives(shop: Shop) -> None:
     shop.start()
     for path in ["/odrers?token=hush", *(f"/scan/{number}" for number in range(20)), "/%1B[2J%0A" + "x" * 200]:
