@@ -196,7 +196,7 @@ let package = Package(
             "Operations/Setup",
             [
                 "Model", "Rules", "Codec", "Disk", "Threads", "TextIO", "Processes", "Intake", "Webhooks", "Tables",
-                "Import", "Worker", "Delivery", "Settings", "Config", "Offline", "Folders", "Topics",
+                "Import", "Worker", "LocalLog", "Delivery", "Settings", "Config", "Offline", "Folders", "Topics",
             ]),
         library(
             "Operations/Queries",

@@ -64,10 +64,3 @@ struct RunningService {
         return resolvedPath("/proc/\(process)/cwd/\(path)")
     }
 }
-
-/// Returns whether both paths lead to the same existing file.
-func isSameFile(_ one: String, _ other: String) -> Bool {
-    var (first, second) = (stat(), stat())
-    return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev
-        && first.st_ino == second.st_ino
-}

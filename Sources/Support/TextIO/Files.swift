@@ -37,3 +37,10 @@ package func resolvedPath(_ path: String) -> String? {
 package func absolutePath(_ path: String) -> String {
     path.hasPrefix("/") ? path : "\(resolvedPath(".") ?? ".")/\(path)"
 }
+
+/// Returns whether both paths lead to the same existing file.
+package func isSameFile(_ one: String, _ other: String) -> Bool {
+    var (first, second) = (stat(), stat())
+    return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev
+        && first.st_ino == second.st_ino
+}

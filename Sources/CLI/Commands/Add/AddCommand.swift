@@ -1,7 +1,6 @@
 // `rfmd add` puts a source or a destination into the configuration, and has the running services apply it.
 import Config
 import Delivery
-import Glibc
 import Model
 import Options
 import Processes
@@ -11,8 +10,11 @@ import TextIO
 import Webhooks
 
 enum AddCommand {
-    /// A generated secret is shown only to a person, so that it ends up in no log.
-    static var maySeeSecrets: Bool { ProcessSetup.mayPrintSecrets && isatty(STDOUT_FILENO) == 1 }
+    private static let sourceKinds =
+        Set(BuiltInFormats.names + ReceiveRoute.Kind.allCases.map(\.rawValue) + ["mapped"]).sorted()
+    private static let sourceOptions = ["topic", "signed"]
+    private static let destinationKinds = KindName.allCases.map(\.rawValue)
+    private static let destinationOptions = ["url", "url-file", "site-id-file", "to"]
 
     static func run(_ given: Invocation) throws {
         try checkUsage(given)
@@ -21,21 +23,23 @@ enum AddCommand {
         if invocation.configPath != OptionTable.defaultConfig {
             (invocation.values["config"], invocation.repeated["config"]) = (given.configPath, [given.configPath])
         }
-        let change = try ConfigurationChange(invocation)
-        let destination = change.isForSource ? nil : KindName(rawValue: change.kind)
-        let (configuration, name, instructions) =
-            try destination.map { try DestinationAddition($0, change).prepare() } ?? SourceAddition(change).prepare()
-        try change.commit()
+        try invocation.requireConfigurationFile()
+        let request = invocation.addition
+        let change: Addition.Outcome
+        do {
+            change = try request.perform(for: TerminalAdditionCaller(invocation: invocation), .terminal)
+        } catch let refusal as Addition.Refusal { throw invocation.failure(refusal.text, code: refusal.code) }
+        let (configuration, name) = (change.configuration, change.name)
         let subject = "the \(invocation.operands[0]) '\(name)'"
         let outcome =
-            change.changesText
+            change.hasChangedFile
             ? "Saved \(subject) in \(invocation.configPath)."
             : "\(invocation.configPath) already has \(subject). To add another, give it a --name."
         let sentences = ([outcome] + change.notes).map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }
-        printOut(sentences.joined() + instructions)
+        printOut(sentences.joined() + change.instructions)
         printAdvice(configuration, invocation)
         try apply(configuration, after: change.before, invocation)
-        if destination?.isMarketing == true {
+        if request.destination?.isMarketing == true {
             NextStep(
                 "once your history is in, send the existing customers",
                 invocation.suggestedCommand(["deliver", "sync", name])
@@ -49,8 +53,7 @@ enum AddCommand {
             throw invocation.misuse("expected 'source KIND' or 'destination KIND', such as 'source woocommerce'")
         }
         let (kinds, foreignOptions) =
-            what == "source"
-            ? (SourceAddition.kinds, DestinationAddition.options) : (DestinationAddition.kinds, SourceAddition.options)
+            what == "source" ? (sourceKinds, destinationOptions) : (destinationKinds, sourceOptions)
         let kind = invocation.operands.dropFirst().first ?? ""
         guard kinds.contains(kind) else {
             throw invocation.usageError(
@@ -88,7 +91,7 @@ enum AddCommand {
             return ["destination", kind] + (name == kind ? [] : ["--name", name])
         }
         guard let input = advice.input else { return nil }
-        let kind = SourceAddition.kinds.contains(input.formatName) ? input.formatName : "bearer"
+        let kind = sourceKinds.contains(input.formatName) ? input.formatName : "bearer"
         return ["source", kind, "--topic", input.topic.value]
     }
 

@@ -6,18 +6,13 @@ import Import
 import LocalLog
 import Model
 import Offline
-import Options
 import Settings
-import Setup
 import TextIO
 import Topics
 import Webhooks
 import Worker
 
 struct SourceAddition {
-    static let kinds = Set(BuiltInFormats.names + ReceiveRoute.Kind.allCases.map(\.rawValue) + ["mapped"]).sorted()
-    static let options: Set<String> = ["topic", "signed"]
-
     private let change: ConfigurationChange
     /// Nil for the kinds of route that belong to no vendor.
     private let format: String?
@@ -25,24 +20,24 @@ struct SourceAddition {
     private let topic: String
     private let path: String
 
-    private var invocation: Invocation { change.invocation }
+    private var request: Addition { change.request }
     private var routes: [ReceiveSettings.Route] { change.settings.receive.routes }
     private var name: String { path.split(separator: "/").joined(separator: "-") }
     private var existingInput: Int? { change.inputs.firstIndex { $0.topic.value == topic } }
-    private var conflict: CommandExit {
-        invocation.usageError("'\(name)' or its topic belongs to another source: choose a new one with --name")
+    private var conflict: Addition.Refusal {
+        Addition.Refusal(text: "'\(name)' or its topic belongs to another source: choose a new one with --name")
     }
 
     /// Without --name, the command means the first source of its kind, whatever that is called.
     init(_ change: ConfigurationChange) {
         let (kind, name, routes) = (change.kind, change.name, change.settings.receive.routes)
-        let isNamed = change.invocation.value("name") != nil
-        let hasWebhooks = ReceiveRoute.Kind(rawValue: change.invocation.value("signed") ?? kind) != nil
+        let isNamed = change.request.name != nil
+        let hasWebhooks = ReceiveRoute.Kind(rawValue: change.request.routeKind ?? kind) != nil
         let known =
             routes.first { $0.path.value == "/\(name)" }?.topic
             ?? change.inputs.first { ["webhooks.\(name)", "shop.\(name)"].contains($0.topic.value) }?.topic
             ?? change.inputs.first { !isNamed && $0.formatName == kind }?.topic
-        let topic = change.invocation.value("topic") ?? known?.value ?? "\(hasWebhooks ? "webhooks" : "shop").\(name)"
+        let topic = change.request.topic ?? known?.value ?? "\(hasWebhooks ? "webhooks" : "shop").\(name)"
         let paths = routes.filter { $0.topic.value == topic }.map(\.path.value)
         path = isNamed || paths.isEmpty || paths.contains("/\(name)") ? "/\(name)" : paths[0]
         format = BuiltInFormats.names.contains(kind) || kind == "mapped" ? kind : nil
@@ -56,8 +51,8 @@ struct SourceAddition {
         let route = try addRoute()
         try change.applySettings(to: ["inputs", String(input)], route: route?.entry)
         if let route { try change.refer(to: route.secret) }
-        if route == nil && invocation.value("secret-file") != nil {
-            throw invocation.usageError("--secret-file needs --signed")
+        if route == nil && request.givenSecrets.contains(.key) {
+            throw Addition.Refusal(text: "--secret-file needs --signed")
         }
         if existingInput == nil { declareFields(of: try change.load().settings.inputs[input]) }
         let configuration = try change.validate()
@@ -67,7 +62,9 @@ struct SourceAddition {
                     + "import that list with 'rfmd import --opt-outs FILE', or send opt-outs as events (docs/consent.md)."
             )
         }
-        let instructions = try route.map { try connect($0, configuration.settings.receive) } ?? topicInstructions
+        let instructions =
+            try route.map { try connect($0, configuration.settings.receive) }
+            ?? change.caller.instructions(forTopic: topic)
         // Webhooks all go to one partition.
         try createTopic(partitions: route == nil ? TopicPreparation.defaultPartitions : 1, configuration)
         return (configuration, route == nil ? topic : name, instructions)
@@ -139,9 +136,9 @@ struct SourceAddition {
     private func addRoute() throws -> Route? {
         let existing = routes.firstIndex { $0.path.value == path && $0.topic.value == topic }
         // Changing a setting gives no route to an input that something else fills.
-        let wantsRoute = existingInput == nil || invocation.value("name") != nil || invocation.all("set").isEmpty
+        let wantsRoute = existingInput == nil || request.name != nil || request.assignments.isEmpty
         let kindName =
-            invocation.value("signed") ?? existing.map { routes[$0].kind.value } ?? (wantsRoute ? change.kind : nil)
+            request.routeKind ?? existing.map { routes[$0].kind.value } ?? (wantsRoute ? change.kind : nil)
         guard let kind = kindName.flatMap(ReceiveRoute.Kind.init) else { return nil }
         let index = existing ?? routes.count
         let entry = ["receive", "routes", String(index)]
@@ -163,19 +160,19 @@ struct SourceAddition {
         return Route(index: index, entry: entry, setup: setup, secret: secret)
     }
 
-    /// Obtains and checks the route's secret. Returns the instructions for the vendor, unless it has printed them.
+    /// Obtains and checks the route's secret. Returns the instructions for the vendor, unless it has reported them.
     private func connect(_ route: Route, _ receive: ReceiveSettings) throws -> String {
         var setup = route.setup
         (setup.path, setup.listen) = (receive.routes[route.index].path.value, receive.listen.value)
         // The vendor shows its secret only once the address has been entered there.
         let asksVendor = setup.isSecretIssued && change.lacks(route.secret)
-        if asksVendor { printOut(setup.instructions(secret: setup.secretTitle) + "\n") }
+        if asksVendor { change.reporter.result(setup.instructions(secret: setup.secretTitle) + "\n") }
         let generated = try change.obtain(route.secret)
         try change.tryNewSecrets(of: "receive.routes[\(route.index)]") { $0.receiveProblems() }
         let place =
             change.usesOwnFile(route.secret)
             ? "the one in \(change.file(of: route.secret))" : "the one that the route names"
-        return asksVendor ? "" : setup.instructions(secret: AddCommand.maySeeSecrets ? generated ?? place : place)
+        return asksVendor ? "" : setup.instructions(secret: request.showsSecrets ? generated ?? place : place)
     }
 
     // MARK: The topic
@@ -187,8 +184,8 @@ struct SourceAddition {
             do { return try configuration.prepareDataFolder() } catch { throw TextFailure(text: error.text) }
         }
         if let reason = BrokerProbe.failure(configuration.settings.kafka.bootstrap) {
-            throw invocation.failure(
-                "nothing was changed: cannot connect to \(configuration.settings.address): \(reason)")
+            throw TextFailure(
+                text: "nothing was changed: cannot connect to \(configuration.settings.address): \(reason)")
         }
         let client = configuration.brokers(instance: "add")
         do throws(TransportFailure) {
@@ -197,21 +194,10 @@ struct SourceAddition {
             if try admin.topics()[topic] != nil { return }
             try TopicSample.create(topic, partitions: partitions, ErasureRetention(configuration), admin)
         } catch {
-            throw invocation.failure(
-                "nothing was changed, because the topic '\(topic)' could not be created: \(client.failure(error).text)")
+            throw TextFailure(
+                text:
+                    "nothing was changed, because the topic '\(topic)' could not be created: \(client.failure(error).text)"
+            )
         }
-    }
-
-    private var topicInstructions: String {
-        let command = ["add", "source", change.kind, "--signed", "bearer"]
-        let summary = BuiltInFormats.names.contains(change.kind) ? BuiltInFormats.summary(change.kind) + " " : ""
-        return """
-
-            \(TextTable.wrapped("\(summary)Write the records to the topic '\(topic)', for example with:", indent: 0))
-              \(invocation.suggestedCommand(["topic", "append", topic])) < RECORDS
-            To post them with a token instead, run:
-              \(invocation.suggestedCommand(command, keeping: ["name", "topic", "config"]))
-
-            """
     }
 }

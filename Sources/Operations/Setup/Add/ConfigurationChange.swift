@@ -6,10 +6,8 @@ import Folders
 import Glibc
 import LocalLog
 import Model
-import Options
 import Processes
 import Settings
-import Setup
 import TextIO
 import Worker
 
@@ -21,8 +19,7 @@ final class ConfigurationChange {
         var fileName: String
         /// What to ask for, such as "the API key".
         var title: String
-        /// The option that names a file to read it from.
-        var option = "secret-file"
+        var kind = Addition.SecretKind.key
         /// The value to use if the secret is neither stored nor given. Without one, the user is asked.
         var generated: String?
     }
@@ -30,7 +27,9 @@ final class ConfigurationChange {
     /// The edited configuration, the name of the source or the destination, and what the user must do at the vendor.
     typealias Result = (configuration: Configuration, name: String, instructions: String)
 
-    let invocation: Invocation
+    let request: Addition
+    let caller: any AdditionCaller
+    let reporter: Reporter
     let before: Configuration
     /// The inputs that the file lists. Unlike those in `settings`, they do not include a default.
     let inputs: [InputSettings]
@@ -42,27 +41,27 @@ final class ConfigurationChange {
     private let original: [UInt8]
     private var newSecrets: [(secret: Secret, value: String)] = []
 
-    var isForSource: Bool { invocation.operands[0] == "source" }
-    var kind: String { invocation.operands[1] }
-    var name: String { invocation.value("name") ?? kind }
+    var isForSource: Bool { request.destination == nil }
+    var kind: String { request.kind }
+    var name: String { request.name ?? kind }
     var settings: Settings { before.settings }
     var changesText: Bool { editor.bytes != original }
     var statePaths: StatePaths? { isForUnits ? nil : StatePaths(folder: location.folder, name: location.name) }
-    private var isForUnits: Bool { invocation.installation(settings) == .units }
+    private var isForUnits: Bool { caller.installation(settings) == .units }
     private var location: (folder: String, name: String) { NewConfigurationFile.split(path) }
 
-    init(_ invocation: Invocation) throws {
-        try invocation.requireConfigurationFile()
-        (self.invocation, path) = (invocation, resolvedPath(invocation.configPath) ?? invocation.configPath)
+    init(_ request: Addition, _ caller: any AdditionCaller, _ reporter: Reporter) throws {
+        (self.request, self.caller, self.reporter) = (request, caller, reporter)
+        path = resolvedPath(request.configPath) ?? request.configPath
         Self.lock(path)
-        original = try SettingsLoader.contents(of: invocation.configPath)
+        original = try SettingsLoader.contents(of: request.configPath)
         before = try Configuration.load(
-            text: original, file: invocation.configPath, origin: .operatorFile, usesTopics: false)
+            text: original, file: request.configPath, origin: .operatorFile, usesTopics: false)
         editor = YAMLEditor(original)
         inputs = editor.count(at: ["inputs"]) == 0 ? [] : before.settings.inputs
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, [0, status.st_uid].contains(geteuid())
-        else { throw invocation.failure("\(path) must be a regular file, and only its owner or root may change it") }
+        else { throw TextFailure(text: "\(path) must be a regular file, and only its owner or root may change it") }
     }
 
     // MARK: Editing
@@ -92,24 +91,27 @@ final class ConfigurationChange {
 
     /// Applies --set to the new or repeated entry, to its route, or to the top level.
     func applySettings(to entry: YAMLEditor.Path, route: YAMLEditor.Path? = nil) throws {
-        for setting in invocation.all("set") {
+        for setting in request.assignments {
             guard let match = setting.wholeMatch(of: /([\w\/-]+(?:\.[\w\/-]+)*)=(.*)/.dotMatchesNewlines()),
                 YAMLEditor.isValue(String(match.2))
             else {
-                throw invocation.usageError(
-                    "--set expects KEY=VALUE with one line of YAML, such as prefix=de- or 'events=[tier, warnings]'")
+                throw Addition.Refusal(
+                    text:
+                        "--set expects KEY=VALUE with one line of YAML, such as prefix=de- or 'events=[tier, warnings]'"
+                )
             }
             let (keys, value) = (match.1.split(separator: ".").map(String.init), String(match.2))
             let isSecret = ["url", "secret", "secrets", "key", "site_id"].contains(keys[keys.count - 1])
             if isSecret && !value.contains(/^\[? *\{ *(file|credential):/) || Self.hasPassword(value) {
-                throw invocation.usageError("--set \(match.1) would put a secret into the file: see 'rfmd add --help'")
+                throw Addition.Refusal(text: "--set \(match.1) would put a secret into the file: see 'rfmd add --help'")
             }
             // The entries that the command works on must stay where they are.
             let replacesEntries = match.1.contains(
                 /^(top|route|top\.receive|top\.(inputs|destinations|receive\.routes)\b.*)$/)
             guard let parent = keys[0] == "top" ? [] : keys[0] == "route" ? route : entry, !replacesEntries else {
-                throw invocation.usageError(
-                    "--set \(match.1): expected a key of this entry, of its route, or outside the lists of entries")
+                throw Addition.Refusal(
+                    text:
+                        "--set \(match.1): expected a key of this entry, of its route, or outside the lists of entries")
             }
             editor.set(parent + keys.dropFirst(parent == entry ? 0 : 1), to: value)
         }
@@ -123,7 +125,7 @@ final class ConfigurationChange {
     func load() throws -> Configuration {
         do throws(SettingsProblems) {
             return try Configuration.load(
-                text: editor.bytes, file: invocation.configPath, origin: .operatorFile,
+                text: editor.bytes, file: request.configPath, origin: .operatorFile,
                 secrets: isForSource ? .all : .available)
         } catch { throw refusal("the file would have these problems:\n\(error.text)") }
     }
@@ -133,23 +135,19 @@ final class ConfigurationChange {
         let next = try load()
         let hasLog = before.localLog().map { access($0.path, F_OK) == 0 } == true
         // Only --set can make such a change.
-        guard !invocation.all("set").isEmpty, hasLog || StartCheck.isInstalled(before, at: invocation.configPath) else {
-            return next
-        }
+        guard !request.assignments.isEmpty, hasLog || caller.isInstalled(before) else { return next }
         var problem =
             next.changesBeyondRestart(after: before).first
             ?? VersionCompatibility.problem(of: next.compiled, after: before.compiled)
-        if problem == nil, !next.keysRequiringRestart(after: before, canAddInputs: true).isEmpty,
-            case .refused(let refusal) = StartCheck.run(next, createsInputs: true)
-        {
-            problem = refusal.reason
+        if problem == nil, !next.keysRequiringRestart(after: before, canAddInputs: true).isEmpty {
+            problem = caller.startProblem(of: next)
         }
         guard let problem else { return next }
         throw refusal("neither a reload nor a restart could apply the result:\n\(problem)")
     }
 
-    private func refusal(_ reason: String) -> CommandExit {
-        invocation.failure("nothing was changed, because \(reason)", code: ExitCode.configuration)
+    private func refusal(_ reason: String) -> Addition.Refusal {
+        Addition.Refusal(text: "nothing was changed, because \(reason)", code: ExitCode.configuration)
     }
 
     // MARK: Secrets
@@ -164,10 +162,12 @@ final class ConfigurationChange {
 
     /// Only a URL may be given on the command line itself.
     private func plainValue(of secret: Secret) -> String? {
-        secret.option == "url-file" ? invocation.value("url") : nil
+        secret.kind == .url ? request.url : nil
     }
 
-    func isGiven(_ secret: Secret) -> Bool { invocation.value(secret.option) != nil || plainValue(of: secret) != nil }
+    func isGiven(_ secret: Secret) -> Bool {
+        request.givenSecrets.contains(secret.kind) || plainValue(of: secret) != nil
+    }
 
     /// False if the user keeps this secret elsewhere, such as in a credential.
     func usesOwnFile(_ secret: Secret) -> Bool {
@@ -184,7 +184,7 @@ final class ConfigurationChange {
         let (count, file) = (editor.count(at: secret.path), YAMLText.word(reference(to: secret)))
         if count > 0 && !isGiven(secret) || count == 1 && usesOwnFile(secret) { return }
         if count == 0 && original.contains(reference(to: secret).utf8) {
-            throw invocation.usageError("another entry keeps its secret in \(file): choose another --name")
+            throw Addition.Refusal(text: "another entry keeps its secret in \(file): choose another --name")
         }
         editor.set(secret.path, to: secret.path.last == "secrets" ? "[{ file: \(file) }]" : "{ file: \(file) }")
     }
@@ -193,34 +193,13 @@ final class ConfigurationChange {
     func obtain(_ secret: Secret) throws -> String? {
         guard isGiven(secret) || lacks(secret) else { return nil }
         let generated = isGiven(secret) ? nil : secret.generated
-        newSecrets.append((secret, try generated ?? plainValue(of: secret) ?? read(secret)))
+        let value = try generated ?? plainValue(of: secret) ?? caller.readSecret(secret.kind, title: secret.title)
+        newSecrets.append((secret, value))
         return generated
     }
 
-    private func read(_ secret: Secret) throws -> String {
-        let (option, source) = ("--\(secret.option)", invocation.value(secret.option))
-        let text: String?
-        if let source, source != "-" {
-            // The message omits the path, in case the user has passed the secret itself.
-            guard let bytes = try? SettingsLoader.contents(of: source) else {
-                throw invocation.failure("\(option): cannot read the file: \(String(cString: strerror(errno)))")
-            }
-            text = String(decoding: bytes, as: UTF8.self)
-        } else if source == "-" && isatty(STDIN_FILENO) != 1 {
-            text = readLine()
-        } else {
-            text = Prompt()?.askInSecret("Enter \(secret.title):")
-        }
-        guard let text, !text.isEmpty else {
-            throw invocation.usageError(
-                "nothing was added, because \(secret.title) is missing. Put it into a file, and repeat the command with "
-                    + "\(option) FILE, or with \(option) - to read it from standard input")
-        }
-        return text.last?.isNewline == true ? String(text.dropLast()) : text
-    }
-
     /// Returns the edited configuration with the new secrets in place of their files, so that they can be tried unsaved.
-    /// Ends the command if `entry` then has problems.
+    /// Throws if `entry` then has problems.
     @discardableResult func tryNewSecrets(
         of entry: String, problems: (Configuration) -> [Configuration.DestinationProblem]
     ) throws -> Configuration {
@@ -229,8 +208,8 @@ final class ConfigurationChange {
         // The problems of this text are not shown, because they could quote a secret.
         guard newSecrets.allSatisfy({ $0.value.utf8.count < Limits.secretBytes }),
             let trial = try? Configuration.load(
-                text: edited.bytes, file: invocation.configPath, origin: .operatorFile, usesTopics: false)
-        else { throw invocation.failure("nothing was changed: a secret must be one short line of plain text") }
+                text: edited.bytes, file: request.configPath, origin: .operatorFile, usesTopics: false)
+        else { throw TextFailure(text: "nothing was changed: a secret must be one short line of plain text") }
         let own = problems(trial).filter { !$0.isUnavailable && $0.problem.key.hasPrefix(entry) }.map(\.problem)
         if own.isEmpty { return trial }
         throw refusal("of \(own.map { "\($0.key): \($0.message)" }.joined(separator: "\n"))")
@@ -267,7 +246,7 @@ final class ConfigurationChange {
     /// Saves the secrets first, so that the file never names one that is missing.
     func commit() throws {
         guard try SettingsLoader.contents(of: path) == original else {
-            throw invocation.failure("\(path) was edited meanwhile, so nothing was added: repeat the command")
+            throw TextFailure(text: "\(path) was edited meanwhile, so nothing was added: repeat the command")
         }
         try saveSecrets()
         if changesText { try AtomicFile(path).write { $0.buffer.append(contentsOf: editor.bytes) } }

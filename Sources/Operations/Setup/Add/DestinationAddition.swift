@@ -3,22 +3,17 @@ import Config
 import Delivery
 import Import
 import Model
-import Options
 import Settings
-import Setup
 import TextIO
 import Webhooks
 import Worker
 
 struct DestinationAddition {
-    static let kinds = KindName.allCases.map(\.rawValue)
-    static let options: Set<String> = ["url", "url-file", "site-id-file", "to"]
-
     private let change: ConfigurationChange
     private let kind: KindName
     private let index: Int
 
-    private var invocation: Invocation { change.invocation }
+    private var request: Addition { change.request }
     private var entry: YAMLEditor.Path { ["destinations", String(index)] }
 
     /// Checks the options, so that a mistake shows before the user is asked for anything.
@@ -27,16 +22,16 @@ struct DestinationAddition {
         (self.change, self.kind) = (change, kind)
         index = destinations.firstIndex { $0.name.value == name } ?? destinations.count
         if index < destinations.count && destinations[index].kind != kind {
-            throw invocation.usageError("'\(name)' is a destination of another kind: choose a new name with --name")
+            throw Addition.Refusal(text: "'\(name)' is a destination of another kind: choose a new name with --name")
         }
-        try DeliverCommand.checkTestAddress(invocation, for: kind)
-        let given = invocation.givenOptions.intersection(["secret-file", "site-id-file"])
-        if let option = given.subtracting(secrets.map(\.option)).min() {
-            throw invocation.usageError("--\(option) does not apply to \(kind.rawValue)")
+        try change.caller.checkTestAddress(for: kind)
+        let unused = Set(request.givenSecrets).subtracting(secrets.map(\.kind))
+        if let option = unused.map(\.rawValue).min() {
+            throw Addition.Refusal(text: "--\(option) does not apply to \(kind.rawValue)")
         }
-        guard let url = invocation.value("url") else { return }
-        if kind.isChat || ConfigurationChange.hasPassword(url) || invocation.value("url-file") != nil {
-            throw invocation.usageError("this URL is a secret, so use only --url-file, or enter it when asked")
+        guard let url = request.url else { return }
+        if kind.isChat || ConfigurationChange.hasPassword(url) || request.givenSecrets.contains(.url) {
+            throw Addition.Refusal(text: "this URL is a secret, so use only --url-file, or enter it when asked")
         }
     }
 
@@ -52,16 +47,13 @@ struct DestinationAddition {
             guard let generated = try change.obtain(secret) else { continue }
             // A receiver that checks signatures fails the test until it has this secret, so a repeat must find it.
             try change.saveSecrets()
-            let shown = AddCommand.maySeeSecrets ? ":\n  \(generated)" : "."
-            printOut("The receiver can check signatures with the secret in \(change.file(of: secret))\(shown)\n")
+            let shown = request.showsSecrets ? ":\n  \(generated)" : "."
+            change.reporter.result(
+                "The receiver can check signatures with the secret in \(change.file(of: secret))\(shown)\n")
         }
-        var test = invocation
-        test.operands = ["test", name]
         let trial = try change.tryNewSecrets(of: "destinations[\(index)]") { $0.destinationProblems() }
-        let command = DeliverCommand(invocation: test, configuration: trial)
-        do { if kind == .postgres { try command.runForTable("test") } else { try command.test() } } catch {
-            if !(error is CommandExit) { printError("\((error as? SettingsProblems)?.text ?? failureText(error))\n") }
-            throw invocation.failure("'\(name)' has failed its test, so \(invocation.configPath) was not changed")
+        guard change.caller.passesTest(name, of: kind, in: trial) else {
+            throw TextFailure(text: "'\(name)' has failed its test, so \(request.configPath) was not changed")
         }
         if kind.isMarketing && !configuration.settings.hasSourceOfOptOuts {
             change.notes.append("No source reports opt-outs, so let \(name) hold back those who have unsubscribed.")
@@ -94,13 +86,13 @@ struct DestinationAddition {
 
     /// The secrets that this kind requires, and the optional ones that the user has given.
     private var secrets: [ConfigurationChange.Secret] {
-        func secret(_ key: String, _ title: String, option: String = "secret-file", generated: String? = nil)
+        func secret(_ key: String, _ title: String, kind: Addition.SecretKind = .key, generated: String? = nil)
             -> ConfigurationChange.Secret
         {
-            let fileName = "\(change.name).\(option == "secret-file" ? "key" : key)"
-            return .init(path: entry + [key], fileName: fileName, title: title, option: option, generated: generated)
+            let fileName = "\(change.name).\(kind == .key ? "key" : key)"
+            return .init(path: entry + [key], fileName: fileName, title: title, kind: kind, generated: generated)
         }
-        func url(_ title: String = "the URL") -> ConfigurationChange.Secret { secret("url", title, option: "url-file") }
+        func url(_ title: String = "the URL") -> ConfigurationChange.Secret { secret("url", title, kind: .url) }
         let (key, optionalURL) = (secret("key", "the API key"), [url()].filter(change.isGiven))
         return switch kind {
         case .webhook:
@@ -109,7 +101,7 @@ struct DestinationAddition {
         case .slack, .wecom: [url()]
         case .dingtalk, .feishu: [url()] + [secret("secret", "the robot's signing secret")].filter(change.isGiven)
         case .klaviyo, .segment: optionalURL + [key]
-        case .customerio: optionalURL + [secret("site_id", "the site id", option: "site-id-file"), key]
+        case .customerio: optionalURL + [secret("site_id", "the site id", kind: .siteID), key]
         case .braze: [url("the URL of your REST endpoint"), key]
         }
     }

@@ -1,0 +1,73 @@
+// A request to add a source or a destination to a configuration file, and what it needs from its caller.
+import Config
+import Delivery
+import Processes
+import Settings
+import TextIO
+
+package struct Addition {
+    /// The raw value is the option that names a file with the secret.
+    package enum SecretKind: String, CaseIterable {
+        case key = "secret-file"
+        case url = "url-file"
+        case siteID = "site-id-file"
+    }
+
+    package struct Refusal: Error {
+        package let text: String
+        package var code = ExitCode.usage
+    }
+
+    package struct Outcome {
+        package let before: Configuration
+        package let configuration: Configuration
+        package let name: String
+        package let hasChangedFile: Bool
+        package let notes: [String]
+        /// What the user must do at the vendor.
+        package let instructions: String
+    }
+
+    let configPath: String
+    let kind: String
+    /// Nil for a source.
+    package let destination: KindName?
+    package var name: String?
+    package var topic: String?
+    package var routeKind: String?
+    package var url: String?
+    /// Each has the form KEY=VALUE.
+    package var assignments: [String] = []
+    package var givenSecrets: [SecretKind] = []
+    package var showsSecrets = false
+
+    package init(kind: String, isSource: Bool, configPath: String) {
+        (self.kind, self.configPath) = (kind, configPath)
+        destination = isSource ? nil : KindName(rawValue: kind)
+    }
+
+    package func perform(for caller: any AdditionCaller, _ reporter: Reporter) throws -> Outcome {
+        let change = try ConfigurationChange(self, caller, reporter)
+        let (configuration, name, instructions) =
+            try destination.map { try DestinationAddition($0, change).prepare() } ?? SourceAddition(change).prepare()
+        try change.commit()
+        return Outcome(
+            before: change.before, configuration: configuration, name: name, hasChangedFile: change.changesText,
+            notes: change.notes, instructions: instructions)
+    }
+}
+
+/// The steps of an addition that involve the user or the services.
+package protocol AdditionCaller {
+    func installation(_ settings: Settings?) -> Installation
+    /// Whether a daemon runs with this configuration, or has done so.
+    func isInstalled(_ configuration: Configuration) -> Bool
+    /// Returns the reason why the daemon would refuse to start.
+    func startProblem(of configuration: Configuration) -> String?
+    /// Reads the secret if it is given, and otherwise asks for it.
+    func readSecret(_ kind: Addition.SecretKind, title: String) throws -> String
+    func checkTestAddress(for kind: KindName) throws
+    func passesTest(_ name: String, of kind: KindName, in configuration: Configuration) -> Bool
+    /// Says how to fill a topic that has no route.
+    func instructions(forTopic topic: String) -> String
+}
