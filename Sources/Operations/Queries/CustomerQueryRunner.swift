@@ -122,7 +122,7 @@ package final class CustomerQueryRunner {
         guard let live else { preconditionFailure("a state file is loaded in the initialiser") }
         let configuration = live.configuration
         let settings = configuration.settings
-        if settings.hasRemoteTopics, let reason = BrokerProbe.failure(settings.kafka.bootstrap) {
+        if let reason = BrokerProbe.failure(settings.kafka.bootstrap) {
             throw TextFailure(
                 text: "\(live.client.unreachableReason), and rfmd cannot connect to \(settings.address): \(reason)")
         }

@@ -3,7 +3,7 @@ import Glibc
 
 package enum BrokerProbe {
     /// Returns an error message if every address in `bootstrap` fails to resolve or refuses connections. Returns nil if
-    /// any address accepts a connection or is merely slow.
+    /// any address accepts a connection or is merely slow, or if there is no address, as on the embedded log.
     package static func failure(_ bootstrap: String) -> String? {
         var reason: String?
         for address in bootstrap.split(separator: ",") {

@@ -69,10 +69,8 @@ package final class DaemonProcess {
         configuration.logWarnings(to: logger)
         do throws(Stop) {
             if let problem = ProcessSetup.checkResourceLimits() { throw .failed(problem) }
-            let folderLock = try claimDataFolder()
-            // The log remembers damage only while it is open, and each check of the start closes it again.
-            let openLog = try? configuration.localLog()?.reader()
-            defer { withExtendedLifetime((folderLock, openLog)) {} }
+            let claim = try claimDataFolder()
+            defer { withExtendedLifetime(claim) {} }
             ProcessMetrics.recordStart()
             let health = HealthEndpoints(
                 stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration,
@@ -158,9 +156,10 @@ package final class DaemonProcess {
 
     // MARK: Start-up
 
-    private func claimDataFolder() throws(Stop) -> FileLock? {
+    /// The reader keeps the log open between the checks of the start, because a closed log forgets its damage.
+    private func claimDataFolder() throws(Stop) -> (lock: FileLock, reader: (any TopicReader)?)? {
         guard let log = configuration.localLog() else { return nil }
-        do { return try log.claim() } catch {
+        do { return (try log.claim(), try? log.reader()) } catch {
             isSecondDaemon = log.groupHasMembers()
             throw .failed(error.text)
         }
