@@ -231,7 +231,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry",
                 "HTTPServer", "Intake", "Registry", "Worker", "LocalLog", "SnapshotStore", "Feed", "Reporting",
-                "Settings", "Config", "Backup", "Folders", "Topics", "Hosting",
+                "Settings", "Config", "Backup", "Offline", "Folders", "Topics", "Hosting",
             ]),
         library(
             "Services/SenderService",

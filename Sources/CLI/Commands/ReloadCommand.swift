@@ -6,15 +6,9 @@ import Hosting
 import Model
 import Options
 import Processes
-import Telemetry
 import TextIO
-import Threads
 
 enum ReloadCommand {
-    /// The timeout in milliseconds. It is longer than the daemon's broker timeout, and shorter than systemd's timeout
-    /// for this command.
-    private static let timeoutMilliseconds: Int64 = 50_000
-
     static func run(_ invocation: Invocation) throws {
         let processes = try targets(invocation)
         for process in processes {
@@ -92,33 +86,9 @@ enum ReloadCommand {
         if RunningService.isRfmd(process) == false {
             throw TextFailure(text: "process \(process) is not rfmd")
         }
-        guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {
-            throw TextFailure(text: "cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
+        let role = role(of: process)
+        for line in try ReloadClient.reload(process, name: role.rawValue, isDaemon: role == .daemon) {
+            printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
         }
-        let turn = ReloadResponse.awaitTurn(at: process)
-        defer { withExtendedLifetime(turn) {} }
-        // Use sigqueue, so that the daemon can distinguish this signal from a terminal hangup.
-        guard sigqueue(process, SIGHUP, sigval()) == 0 else {
-            throw TextFailure(text: "cannot signal process \(process): \(String(cString: strerror(errno)))")
-        }
-        let until = TrustedClock.monotonic() + timeoutMilliseconds
-        while TrustedClock.monotonic() < until {
-            guard let response = mailbox.next(milliseconds: 200) else {
-                if kill(process, 0) != 0 { throw TextFailure(text: "process \(process) has exited") }
-                continue
-            }
-            guard let notes = ReloadResponse.notes(ofApplied: response) else {
-                throw TextFailure(
-                    text:
-                        "the new configuration was rejected\(role(of: process) == .daemon ? "" : " by the \(role(of: process))"), and the previous one stays active:\n\(response)"
-                )
-            }
-            for line in notes {
-                printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
-            }
-            return
-        }
-        throw TextFailure(
-            text: "no response within \(timeoutMilliseconds / 1_000) s: see the \(role(of: process))'s log")
     }
 }

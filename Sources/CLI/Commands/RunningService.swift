@@ -1,6 +1,10 @@
 // Scans /proc for running daemons, senders and receivers, and finds their configuration files.
+import Config
+import Folders
 import Glibc
+import Model
 import Options
+import Settings
 import Setup
 import TextIO
 
@@ -49,6 +53,13 @@ struct RunningService {
     static func all(_ role: Role, reading path: String) -> [RunningService] {
         let processes = (Files.names(inFolder: "/proc") ?? []).compactMap { pid_t($0) }.sorted()
         return processes.compactMap(RunningService.init).filter { $0.role == role && $0.reads(path) }
+    }
+
+    /// Whether a daemon runs with this file or has left snapshots. Any other file may be a draft for another machine,
+    /// whose brokers must not be contacted unasked.
+    static func isInstalled(_ configuration: Configuration, at path: String) -> Bool {
+        if !all(.daemon, reading: path).isEmpty { return true }
+        return SnapshotFolders.hasSnapshots(in: configuration.settings.snapshots.folder.value)
     }
 
     /// Returns whether `file` is the process's configuration file. The configuration path is resolved against that

@@ -1,5 +1,6 @@
 // Turns the arguments of `rfmd add` into an `Addition`, and answers what that asks of its caller.
 import Config
+import Daemon
 import Delivery
 import Folders
 import Glibc
@@ -30,7 +31,7 @@ struct TerminalAdditionCaller: AdditionCaller {
     func installation(_ settings: Settings?) -> Installation { invocation.installation(settings) }
 
     func isInstalled(_ configuration: Configuration) -> Bool {
-        StartCheck.isInstalled(configuration, at: invocation.configPath)
+        RunningService.isInstalled(configuration, at: invocation.configPath)
     }
 
     func startProblem(of configuration: Configuration) -> String? {

@@ -2,6 +2,7 @@
 // mapped.
 import Codec
 import Config
+import Daemon
 import Folders
 import Glibc
 import Model
@@ -114,7 +115,7 @@ struct ValidateCommand {
         let allowsEditing = configuration.settings.cockpit.allowsEditing
         let (path, isRequired) = (invocation.configPath, invocation.flags.contains("connect"))
         // --acls must work before the ACLs are granted.
-        guard isRequired || !invocation.flags.contains("acls") && StartCheck.isInstalled(configuration, at: path)
+        guard isRequired || !invocation.flags.contains("acls") && RunningService.isInstalled(configuration, at: path)
         else { return (allowsEditing ? "\nAdd --connect to list the cockpit's edits.\n" : "", false) }
         func refuse(_ reason: String) -> Published? {
             printError("\(path): rfmd would refuse to start: \(reason)\n")

@@ -1,7 +1,6 @@
 // Runs the daemon's start-up checks of the topics for `rfmd validate`, without creating anything. An operator thus learns
 // of a refusal before stopping the running daemon.
 import Config
-import Daemon
 import Folders
 import Glibc
 import LocalLog
@@ -13,7 +12,7 @@ import Threads
 import Topics
 import Worker
 
-enum StartCheck {
+package enum StartCheck {
     /// The daemon would start, and log these warnings.
     case passed(warnings: [String])
     case refused(DaemonRefusal)
@@ -22,15 +21,8 @@ enum StartCheck {
 
     private static let timeoutMilliseconds: Int64 = 15_000
 
-    /// Whether a daemon runs with this file or has left snapshots. Any other file may be a draft for another machine,
-    /// whose brokers must not be contacted unasked.
-    static func isInstalled(_ configuration: Configuration, at path: String) -> Bool {
-        if !RunningService.all(.daemon, reading: path).isEmpty { return true }
-        return SnapshotFolders.hasSnapshots(in: configuration.settings.snapshots.folder.value)
-    }
-
     /// With `createsInputs`, an input's topic may be missing, because the caller is about to create it.
-    static func run(_ configuration: Configuration, createsInputs: Bool = false) -> StartCheck {
+    package static func run(_ configuration: Configuration, createsInputs: Bool = false) -> StartCheck {
         let kafka = configuration.settings.kafka
         if !kafka.unreadCredentials.isEmpty { return .unavailable("only the service can read the credentials") }
         if let log = configuration.localLog(), access(log.path, F_OK) != 0 { return .passed(warnings: []) }
