@@ -140,6 +140,21 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements() == (hasSpool ? ["ordersComplete 2026-01-05T10:30"] : []))
     }
 
+    @Test func aBacklogHoldsActionsOnlyIfTheBrokersWereAwayDuringIt() {
+        let (watch, start) = (makeWatch(), time("2026-01-05T10:01"))
+        watch.options.hasSpool = true
+        func holds(afterSeconds seconds: Int64) -> Bool {
+            let now = start + seconds * 1_000
+            watch.noteWatermark(start, answeredAt: now, now: now)
+            return watch.areActionsHeld
+        }
+        let held = [0, 20, 40, 60, 100, 101].map { holds(afterSeconds: $0) }
+        #expect(held == [false, false, false, false, true, true])
+        let end = start + 102_000
+        watch.noteWatermark(end, answeredAt: end, now: end)
+        #expect(!watch.areActionsHeld)
+    }
+
     @Test func aHoldIsStoredTogetherWithItsAnnouncement() {
         let watch = makeWatch()
         var records: [String: String] = [:]

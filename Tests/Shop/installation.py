@@ -166,9 +166,6 @@ class Installation(Host, abc.ABC):
         settings = self.with_addresses(self.settings | keys | {"partitions": self.partitions})
         if "kafka" in settings:
             settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
-        if "contact" in settings:
-            # A slow intake would postpone a scene's actions by an hour. The second form tests this waiting.
-            settings["contact"]["wait_for_orders"] = False
         settings.setdefault("snapshots", {})
         for section, overrides in self.overrides.items():
             settings.setdefault(section, {}).update(overrides)

@@ -49,13 +49,15 @@ package final class SourceWatch {
     private var nextJudgement = Int64.min
     /// True while the brokers may have been away, so that orders may still be in a spool.
     private var awaitsSpool = false
+    /// When the brokers had last answered for every source, as of the previous watermark.
+    private var previousAnswer: Int64?
     /// The time at which the files end, while the shop lives on files.
     private var filesUntil: Int64?
     private var isFilesUntilUnsaved = false
 
     /// An order that arrives later than this, in ms, is history. It says when the shop sells, but not that it still does.
     private static let maxDelay = 2 * CivilTime.millisecondsPerDay
-    /// The brokers may have been away once the sources have not been read to their end for this long, in ms.
+    /// The brokers may have been away once they have not answered for this long, in ms.
     private static let maxWatermarkAge: Int64 = 30_000
     /// Missed orders arrive one by one, so the shards rely on them only at the start of this many slots later.
     private static let settlingSlots: Int64 = 2
@@ -99,8 +101,14 @@ package final class SourceWatch {
 
     /// Notes when every source was last read to its end. It must precede the records that are read at `now`, because the
     /// first of a spool's records would otherwise make the timers fire that the others cancel.
-    package func noteWatermark(_ readUntil: Int64?, now: Int64) {
-        let isOld = options.hasSpool && now - (readUntil ?? now) > SourceWatch.maxWatermarkAge
+    ///
+    /// A backlog alone, as from a large import, fills no spool. The wait therefore begins only after a gap in the
+    /// brokers' answers, of which `answeredAt` is the latest. It then lasts until the sources have been read.
+    package func noteWatermark(_ readUntil: Int64?, answeredAt: Int64? = nil, now: Int64) {
+        defer { previousAnswer = answeredAt ?? previousAnswer }
+        guard let readUntil else { return }
+        let since = awaitsSpool ? readUntil : previousAnswer ?? readUntil
+        let isOld = options.hasSpool && now - since > SourceWatch.maxWatermarkAge
         if exchange(&awaitsSpool, with: isOld) != isOld { judge() }
     }
 

@@ -325,7 +325,7 @@ final class IntakeAssignment {
             batch.stateRecords += [.format(1), .group(options.group)]
             needsPreamble = false
         }
-        mapper.watch.noteWatermark(readUntil, now: now.wallTime)
+        mapper.watch.noteWatermark(readUntil, answeredAt: records.answeredAt(member.source), now: now.wallTime)
         // Compute the read-until time before mapping more records, so that it covers only committed events.
         addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
         var changed = batch.stateRecords.isEmpty ? [] : records.skipTransactionMarkers()

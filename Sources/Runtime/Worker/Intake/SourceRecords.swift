@@ -112,6 +112,12 @@ struct SourceRecords {
         for index in inputs.indices { inputs[index].discardRecords(release) }
     }
 
+    /// Returns the time, in ms, of the oldest of the sources' end offsets, or nil if one of them is unknown.
+    func answeredAt(_ source: any RecordSource) -> Int64? {
+        let times = inputs[..<sourceCount].compactMap { source.endOffset(of: $0.partition)?.requestedAt }
+        return times.count == sourceCount ? times.min() : nil
+    }
+
     /// Returns a time, in ms, at which every source had been read to its end. Returns nil unless every input has been
     /// processed up to its last known end offset.
     func caughtUpAt(_ source: any RecordSource) -> Int64? {
