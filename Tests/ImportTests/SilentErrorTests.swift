@@ -211,6 +211,23 @@ import Testing
         #expect(try read(lastDay: "2025-12-16", name: "orders-2025-12-17.csv").report.contains("Warning") == false)
     }
 
+    /// These are the examples of the table in RowTimes.swift.
+    @Test(arguments: [
+        ("03-15", 0, "03-15", "03-15T10:00:00.000Z"), ("04-10", 1, "03-15", "04-10T10:00:00.000Z"),
+        ("12-16", 1, "03-15", "03-15T10:00:00.001Z"), ("12-16", 2, "03-15", "03-15T10:00:00.002Z"),
+        ("12-16", 3, "03-15", "12-16T10:00:00.000Z"), ("03-15", 0, "03-20", "03-20T10:00:00.000Z"),
+    ])
+    func theRowsDateAnExport(lateDay: String, lateOrders: Int, paidOn: String, exportedAt: String) throws {
+        let days: [String] = (11...15).map { "03-\($0)" } + Array(repeating: lateDay, count: lateOrders)
+        let rows = days.enumerated().map { index, day in
+            "\(1_000 + index),2025-\(day)T10:00:00Z,2025-\(index == 3 ? paidOn : day)T10:00:00Z,C\(index),10.00\n"
+        }
+        let file = MemoryFile("orders.csv", Array("Order ID,Created at,Paid at,Customer,Amount\n\(rows.joined())".utf8))
+        let importer = try Importer.read([file], ImportChoices(), currency: "EUR")
+        let updates = importer.events.map { $0["updated_at"] }
+        #expect(updates[0] == "2025-\(exportedAt)")
+    }
+
     @Test func aStrayOrderDoesNotDateItsExport() throws {
         func expected(_ day: Substring) -> [Substring?] { Array(repeating: day, count: 5) + ["2025-12-16"] }
         #expect(try updateDays(lastDay: "2025-12-16") == expected("2025-03-15"))
