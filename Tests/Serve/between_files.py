@@ -1,6 +1,7 @@
 """Maintains or kills a shop that lives on files. That warns of nobody, and the next file still finds who is overdue."""
 
 import contextlib
+import json
 import shutil
 import sqlite3
 from collections.abc import Callable
@@ -8,7 +9,7 @@ from collections.abc import Callable
 from host import query_log
 from imports import expire
 from served_shop import Shop, expect
-from silence import DAY, HOUR, START
+from silence import DAY, HOUR, START, instant
 from till import Till
 
 END = START + 21 * DAY
@@ -150,6 +151,20 @@ def test_after_a_source_is_added_the_time_follows_the_clock(shop: Shop) -> None:
     till = maintain(shop, lambda: shop.rfmd("add source woocommerce"))
     till.go_to(END + 9 * DAY + 2 * HOUR)
     await_win_backs(till, "cy")
+
+
+def test_an_old_order_in_an_input_does_not_start_the_clock(shop: Shop) -> None:
+    till = open_shop(shop, FIRST)
+    till.go_to(END + 20 * DAY)
+    for name, day, stands_still in ("forgotten", 1, True), ("recent", 19, False):
+        order = {"type": "purchase", "event_id": name, "customer_id": name, "order_id": name, "amount": "10"}
+        (path := shop.folder / "order.ndjson").write_text(json.dumps(order | {"occurred_at": instant(END + day * DAY)}))
+        shop.rfmd(f"topic append shop.events < {path}")
+        shop.wait_for("the order", lambda name=name: name in shop.totals() and till.is_idle())
+        shop.stop()
+        till.start()
+        shop.wait_for("the lag", till.is_idle)
+        expect("wait for the next file" in shop.rfmd("status", None), stands_still)
 
 
 def drop_last_batch(shop: Shop) -> None:

@@ -148,7 +148,9 @@ package final class SourceWatch {
         let time = isHistory ? min(occurredAt, arrivedAt) : arrivedAt
         var hasChanged = kind == .click && source?.clicks.add(time, isLive: !isHistory) == true
         if kind.isOrder {
-            if source != nil && occurredAt > filesUntil ?? .max { leaveFiles() }
+            // An old order that is sent late does not show that the orders since then are known.
+            let isRecent = arrivedAt - occurredAt <= SourceWatch.livePeriod
+            if source != nil && isRecent && occurredAt > filesUntil ?? .max { leaveFiles() }
             hasChanged = source?.isSecondary != true && wholeShop.add(time, isLive: !isHistory)
             if source?.orders.add(time, isLive: !isHistory) == true { hasChanged = true }
         }
