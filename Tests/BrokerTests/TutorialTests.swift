@@ -152,6 +152,24 @@ extension BrokerTests {
             }
         }
 
+        /// Adds a warning that falls due in 20 seconds, because the built-in ones take hours, and waits for its event.
+        private func awaitTimedWarning(_ reader: TutorialReader, consumed: @escaping () -> String) throws {
+            let orders = try String(contentsOf: reader.folder.url("orders.csv"), encoding: .utf8)
+            let times = orders.split(separator: "\n").map { $0.split(separator: ",") }.filter { $0[1] == "c087" }
+            let latest = try Date(try #require(times.map { String($0[2]) }.max()), strategy: .iso8601)
+            let seconds = Int(Date().timeIntervalSince(latest)) + 20
+            let file = reader.folder.url("rfmd.yaml")
+            let warning = "  - { name: soon, when: 'spend_total == 1510.79 && since_order > \(seconds)s' }\n"
+            _ = try reader.folder.write(try String(contentsOf: file, encoding: .utf8) + warning, to: "rfmd.yaml")
+            let reload = try Command.run(try Repository.binary(), ["reload", "--config", file.path])
+            try #require(reload.status == 0, "\(reload.errorText)")
+            var seen = ""
+            try wait(for: "the timed warning", seconds: 120, context: seen) {
+                seen = consumed()
+                return seen.contains(#""warning":"soon""#)
+            }
+        }
+
         @Test func tutorialLeadsFromAnExportToAWarning() throws {
             let cluster = try TestCluster(brokers: 1)
             try cluster.start()
@@ -173,6 +191,7 @@ extension BrokerTests {
                 written.replacing("\ncockpit:\n", with: "\ncockpit:\n  listen: \"\(address)\"\n"), to: "rfmd.yaml")
             let daemon = try reader.start("rfmd run")
             try reader.run("rfmd import")
+            try reader.run("rfmd topic append")
             let cockpit = try reader.start("rfmd cockpit")
             try awaitReconstructedPast(reader)
             try reader.run("rfmd query")
@@ -181,12 +200,13 @@ extension BrokerTests {
             try reader.run("rfmd reload")
             let consumer = try reader.start("kafka-console-consumer.sh")
             #expect(try events(on: cluster).count == 1, "the new rule must warn about one customer")
+            try awaitTimedWarning(reader) { consumer.output }
             try reader.run("kafka-console-producer.sh", showing: consumer)
             #expect(reader.steps.isEmpty, "the tutorial has a step that this test does not run")
 
             try cockpit.pressControlC()
             try daemon.pressControlC()
-            let summary = "code=stopped records=2932 accepted=2932 duplicates=0 skipped=0 rejected=0"
+            let summary = "code=stopped records=2933 accepted=2933 duplicates=0 skipped=0 rejected=0"
             #expect(daemon.output.contains(summary), "\(daemon.output)")
         }
     }

@@ -140,6 +140,7 @@ enum ImportCommand {
         if sends, let configuration {
             let hasOrderFiles = !invocation.operands.isEmpty
             if hasOrderFiles && configuration.watchOptions.mayLiveOnFiles && !invocation.flags.contains("announce") {
+                report("Without live orders, tiers and warnings stand still at the end of the files\n")
                 report("Add --announce for later files, so that they raise warnings and start playbooks\n")
             }
             return next.printAfterSending(to: configuration.settings, isFitMissing: isFitMissing)
