@@ -106,6 +106,24 @@ import Testing
         #expect(CustomerReader(restored).withCustomer(0) { $0.warnings } == ["dropped", "quiet"])
     }
 
+    @Test(arguments: [false, true])
+    func aSilentFitMutesOnlyRulesThatWaitedForIt(hasWaited: Bool) throws {
+        func rules(_ gold: String, _ fit: Fit?) throws -> Ruleset {
+            try Ruleset([LadderSource("tier", ["gold": gold, "basic": nil], grace: 30)], warnings: [:], fit: fit)
+        }
+        var fit = Fit.reference()
+        fit.isSilent = true
+        let old = try rules(hasWaited ? "!fitted || churn_risk < 0.001" : "orders_total > 0", nil)
+        let new = try rules("!fitted || churn_risk < 0.001", fit)
+        let engine = try engine(old)
+        try engine.advance(to: 10)
+        engine.install(new, limits: engine.limits)
+        let restored = try engine.restored(rules: new, oldRules: old)
+        let events = ["day 10, version: pending tier gold -> basic", "day 40, version: tier gold -> basic"]
+        #expect(try restored.advance(to: 60) == (hasWaited ? [] : events))
+        #expect(CustomerReader(restored).rung(of: 0, on: 0) == "basic")
+    }
+
     @Test func theFirstValueOfAStatisticRaisesWarningsWithoutEvents() throws {
         var early = Fit.reference()
         early.statistics.updateValue(nil, forKey: "mean(spend_total)")

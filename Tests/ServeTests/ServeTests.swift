@@ -21,6 +21,7 @@ import Testing
     @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
     @Test func randomFilesCauseTheOraclesEventsDespiteKills() throws { try run("random_files") }
     @Test func maintenanceBetweenTwoFilesWarnsOfNobody() throws { try run("between_files") }
+    @Test func theFirstFitIsSilentOrCountsItsEvents() throws { try run("first_fit") }
     @Test func aRecountAndANewImportGiveTheRightTiers() throws { try run("reimport") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }

@@ -159,7 +159,7 @@ final class ReplayCommand {
 
     private func writeWarnings() {
         let rules = configuration.rules
-        if rules.needsFit && rules.fit == nil {
+        if rules.awaitsFit {
             warn(
                 "no_fit",
                 "the rules need a fit, but none was given, so the fitted values were missing: create a fit with 'rfmd fit FILE -o fit.yaml', and add --fit fit.yaml"

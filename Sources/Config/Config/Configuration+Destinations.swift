@@ -18,6 +18,9 @@ package struct ConfiguredDestination: Equatable {
 }
 
 extension Configuration {
+    /// Whether a destination keeps profiles, which `rfmd deliver sync` fills without events.
+    package var hasMarketingDestination: Bool { settings.destinations.contains(where: \.kind.isMarketing) }
+
     /// A problem with a secret or a file. `isUnavailable` means that this process cannot read the secret or file,
     /// though another process might be able to.
     package typealias DestinationProblem = (problem: SettingsProblem, isUnavailable: Bool)

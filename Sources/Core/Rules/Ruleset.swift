@@ -156,6 +156,8 @@ package final class Ruleset: Sendable {
     package let lastEdit: LastEdit?
 
     package var needsFit: Bool { needsModel || !statistics.isEmpty }
+    /// True if the rules need a fit, and run without one.
+    package var awaitsFit: Bool { needsFit && fit == nil }
 
     /// The longest window that can be computed from the retained orders, in days.
     package var retentionDays: Int { max(longestWindow, Limits.orderRetentionDays) }

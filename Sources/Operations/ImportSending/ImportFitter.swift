@@ -41,10 +41,11 @@ struct ImportFitter {
         if let existing = try topic.read().fits.inForce(for: configuration.compiled) {
             report("The rules already have a fit (\(existing.fit.id)), which stays in force\n")
         } else {
-            let fit = fit(on: importer, input: input)
+            var fit = self.fit(on: importer, input: input)
             if let reason = fit.reasonNotToApply(for: configuration.rules) {
                 return report("The orders will be sent without a fit: \(reason)\n")
             }
+            fit.isSilent = FirstFit.isSilent(configuration, client)
             try topic.publish(fit)
             report("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer"))\n")
         }

@@ -3,6 +3,7 @@ import Analysis
 import Codec
 import Config
 import HTTPServer
+import Intake
 import Model
 
 extension CustomerQueryRunner {
@@ -21,5 +22,12 @@ extension CustomerQueryRunner {
             return report
         }
         throw response.analysisFailure
+    }
+
+    /// Returns how many events a change to `version` would cause, or nil if the state is not available.
+    package func eventCount(under version: Version) -> Int? {
+        guard let response = try? send(HTTPRequest("/v1/whatif", post: version.encoded)) else { return nil }
+        let count: String? = Document.reading(response.body) { $0.member("events")?.asText ?? "" }
+        return count.flatMap { Int($0) }
     }
 }

@@ -15,6 +15,7 @@ package struct FitPublisher {
     private let configuration: Configuration
     private let topic: VersionsTopic
     private let reporter: Reporter
+    private let runner: CustomerQueryRunner
     private let show: (FitReport) -> Void
 
     package init(
@@ -25,12 +26,12 @@ package struct FitPublisher {
         self.topic = topic
         self.reporter = reporter
         self.show = show
+        runner = CustomerQueryRunner(configuration, reporter)
     }
 
     // MARK: Manual actions
 
     package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
-        let runner = CustomerQueryRunner(configuration, reporter)
         defer { runner.reportWarnings(to: reporter.notice) }
         let report = try runner.fit(configuration, horizon: horizon)
         show(report)
@@ -50,7 +51,15 @@ package struct FitPublisher {
         if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
             throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
         }
-        try topic.publish(fit)
+        let isFirst = try topic.read().fits.records.isEmpty
+        var published = fit
+        published.isSilent = isFirst && FirstFit.isSilent(configuration, configuration.brokers(instance: "fit"))
+        if published.isSilent {
+            reporter.result("This first fit causes no events, because the shop has announced nothing yet.\n")
+        } else if isFirst, let count = runner.eventCount(under: configuration.version.with(fit)) {
+            reporter.result("This first fit causes about \(count.counted("event")).\n")
+        }
+        try topic.publish(published)
         reporter.result("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
     }
 
@@ -66,7 +75,7 @@ package struct FitPublisher {
         }
         // The configuration file may hold rules that were never reloaded, so count the customers who would move under
         // the running rules.
-        let report = try CustomerQueryRunner(configuration, reporter).fit(configuration, keepsRunningRules: true)
+        let report = try runner.fit(configuration, keepsRunningRules: true)
         if try topic.read().fits.records != policy.fits.records {
             return "another fit was published in the meantime"
         }

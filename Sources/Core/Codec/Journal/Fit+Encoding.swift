@@ -6,12 +6,17 @@ import Rules
 extension Fit {
     /// Added to the horizon if the anniversary weights follow the other weights.
     private static let anniversaryFlag: Int64 = 1 << 32
+    /// Added to the horizon if the fit `isSilent`.
+    private static let silenceFlag: Int64 = 1 << 33
 
     package var encoded: [UInt8] {
         let buffer = ByteBuffer(capacity: 1_024)
         for number in [asOf, customers, historyDays] { buffer.append(number) }
         buffer.appendLengthPrefixed(currency)
-        buffer.append((model?.horizon ?? 0) | (model?.hasAnniversaries == true ? Fit.anniversaryFlag : 0))
+        var horizon: Int64 = model?.horizon ?? 0
+        if model?.hasAnniversaries == true { horizon |= Fit.anniversaryFlag }
+        if isSilent { horizon |= Fit.silenceFlag }
+        buffer.append(horizon)
         if let model {
             for number in [model.r, model.alpha, model.a, model.b, model.meanSpend] + model.coefficients {
                 buffer.append(number.bitPattern)
@@ -25,8 +30,13 @@ extension Fit {
         return buffer.array
     }
 
-    /// The id by which users refer to a fit: the first 12 hex digits of the digest of `encoded`.
-    package var id: String { Digest(of: encoded).short }
+    /// The id by which users refer to a fit: the first 12 hex digits of the digest of `encoded`. It ignores
+    /// `isSilent`, so that a fit keeps the id of its preview.
+    package var id: String {
+        var fit = self
+        fit.isSilent = false
+        return Digest(of: fit.encoded).short
+    }
 
     /// Decodes the output of `encoded`. Returns nil unless the bytes are the canonical encoding of a valid fit.
     package init?(encoded bytes: UnsafeRawBufferPointer) {
@@ -35,7 +45,9 @@ extension Fit {
             self.init(
                 asOf: try reader.read(), customers: try reader.read(), historyDays: try reader.read(),
                 currency: try reader.readString(), model: nil, statistics: [:])
-            let horizon: Int64 = try reader.read()
+            var horizon: Int64 = try reader.read()
+            isSilent = horizon & Fit.silenceFlag != 0
+            horizon &= ~Fit.silenceFlag
             if horizon != 0 {
                 let hasAnniversaries = horizon & Fit.anniversaryFlag != 0
                 let numbers = try (0..<(hasAnniversaries ? 13 : 10)).map { _ in Double(bitPattern: try reader.read()) }

@@ -117,7 +117,8 @@ extension Engine {
         for index in entries.indices where ![.warning, .downgrade, .paid, .orderState].contains(entries[index].kind) {
             entries[index].setTime(entries[index].time, zone: rules.constants.zone)
         }
-        let mute = mute(ofDeadline: sweep.clock)
+        let isSilentFit = rules.fit?.isSilent == true && sweep.oldRules.awaitsFit
+        let mute: Mute = isSilentFit ? .backfill : self.mute(ofDeadline: sweep.clock)
         let removedTags = sweep.translation.map { translatePortrait(ordinal, $0, from: sweep.oldRules) } ?? []
         // The memory may hold refusals of a consent that the old rules did not declare.
         let addsConsent = rules.consentFields.contains {

@@ -16,6 +16,9 @@ package struct Fit: Sendable, Equatable {
     /// The value of each population statistic, by `Statistic.name`. Amounts are in major units and durations in ms. A
     /// statistic is nil if its expression had no value for any customer.
     package var statistics: [String: Decimal?]
+    /// True if the shop had announced nothing when this fit was published. Rules that were waiting for their first
+    /// fit then take it without events.
+    package var isSilent = false
 
     package init(
         asOf: Int64, customers: Int64, historyDays: Int64, currency: String, model: ChurnModel?,

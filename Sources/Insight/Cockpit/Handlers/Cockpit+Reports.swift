@@ -179,7 +179,9 @@ extension Cockpit {
 
     func whatIf(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let candidate = try candidate(request)
-        let (rules, fit) = try fitted(candidate)
+        // `rfmd fit` sends the rules together with the fit that it is about to publish.
+        var (rules, fit): (Ruleset, PreviewFit?) = (candidate.rules, nil)
+        if rules.fit == nil { (rules, fit) = try fitted(candidate) }
         var search = WhatIfSearch(
             rules, currency: candidate.version.money.currency, isDisconnected: request.isDisconnected)
         let metadata = try search.run(shards)

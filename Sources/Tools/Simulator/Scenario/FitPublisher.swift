@@ -46,6 +46,8 @@ final class FitPublisher {
 
     private func publishNext() {
         var fit = makeFit()
+        // The audit of a restore has a subscriber, which must receive every change.
+        fit.isSilent = !world.options.hasRestores && world.options.seed % 2 == 0
         switch random.int(0...11) {
         case 0: return write(fit, "is held back", heldBackShare: 5_000)
         case 1: return write(fit, "is for another group", group: FitPublisher.otherGroup)

@@ -1,0 +1,51 @@
+// Decides whether a shop's first fit is silent (docs/tasks/fit-the-model.md).
+//
+// That fit replaces provisional tiers. If nobody has received those, its changes are no news. A shard knows only its
+// own events, so the publisher decides for the whole shop, and the decision travels in the fit.
+import Codec
+import Config
+import Model
+import Rules
+import Threads
+import Worker
+
+package enum FirstFit {
+    /// A read waits for open transactions, so it needs a time limit.
+    private static let timeoutMilliseconds: Int64 = 30_000
+
+    /// Returns true if the running rules wait for a fit, and the shop has announced nothing. Returns false if it cannot
+    /// tell, for example without the ACLs, because a subscriber that misses a change keeps a wrong tier.
+    package static func isSilent(_ configuration: Configuration, _ client: any Brokers) -> Bool {
+        guard !configuration.hasMarketingDestination, let reader = try? client.reader() else { return false }
+        defer { reader.close() }
+        let deadline = TrustedClock.monotonic() + timeoutMilliseconds
+        let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
+            if TrustedClock.monotonic() > deadline { throw .retriable("the daemon still has an open transaction") }
+        }
+        do throws(TransportFailure) {
+            if try mayHaveAnnounced(configuration, client, reader, progress: progress) { return false }
+            return try reader.allShards(of: client, configuration.outputs, progress: progress) {
+                (try? $0.ruleset())?.awaitsFit == true
+            }
+        } catch { return false }
+    }
+
+    private static func mayHaveAnnounced(
+        _ configuration: Configuration, _ client: any Brokers, _ reader: any TopicReader,
+        progress: () throws(TransportFailure) -> Void
+    ) throws(TransportFailure) -> Bool {
+        let outputs = configuration.outputs
+        let topics = outputs.eventTopics(ladders: configuration.version.ladders, using: [.tags, .actions])
+        let existing = try client.topics()
+        for partition in topics.flatMap({ existing.partitions(of: $0) }) {
+            // The end offset also counts the events that have expired.
+            if try reader.range(of: partition).end > 0 { return true }
+        }
+        // A restore may have left the earlier events behind on another cluster.
+        var wasRestored = false
+        try reader.readVersions(outputs.versions, group: client.group, progress: progress) { record in
+            if record.key == .restoreMarker { wasRestored = true }
+        }
+        return wasRestored
+    }
+}

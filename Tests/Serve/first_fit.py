@@ -1,0 +1,79 @@
+"""The first fit is silent in a shop that has announced nothing, and otherwise says how many events it causes."""
+
+import json
+
+from between_files import tier_changes
+from served_shop import Shop, expect, expect_words
+from silence import DAY, START, instant
+from till import Till
+
+LADDER = [{"name": "tier", "rungs": [
+    {"name": "top", "when": "spend_total > percentile(spend_total, 80)"}, {"name": "rest"}]}]
+# Customer n has spent n euros, so the top fifth begins at 81. One more small buyer does not change that.
+TOP = [f"c{number:03}" for number in range(81, 101)]
+HISTORY = [(number, f"c{number:03}", START - DAY, number, "paid") for number in range(1, 101)]
+
+
+def open_shop(shop: Shop) -> Till:
+    till = Till(shop, ladders=LADDER, emit_from="first-start", backup={"folder": str(shop.folder / "backups")})
+    till.go_to(START)
+    till.send(till.export(HISTORY, START, announces=False))
+    shop.wait_for("the customers", lambda: len(shop.totals()) == len(HISTORY))
+    return till
+
+
+def buy(till: Till, name: str, amount: int) -> None:
+    order = {"type": "purchase", "event_id": name, "customer_id": name, "order_id": name, "amount": str(amount)}
+    expect(till.shop.post(order | {"occurred_at": instant(START)}), 200)
+    till.shop.wait_for("the tier change", lambda: name in tier_changes(till))
+
+
+def await_fitted_tiers(shop: Shop) -> None:
+    def top() -> list[str]:
+        lines = shop.rfmd("""query --json 'tier == "top"'""", None).splitlines()
+        return sorted(json.loads(line)["customer_id"] for line in lines if line.startswith("{"))
+
+    shop.wait_for("the fitted tiers", lambda: top() == TOP)
+
+
+def test_silence_outlasts_a_kill_and_ends_with_the_next_order(shop: Shop) -> None:
+    till = open_shop(shop)
+    output = shop.rfmd("fit --apply")
+    shop.kill()
+    till.start()
+    await_fitted_tiers(shop)
+    shop.kill()
+    till.start()
+    buy(till, "c001", 500)
+    expect(tier_changes(till), ["c001"])
+    expect_words(output, "causes no events")
+
+
+def test_the_fit_of_a_later_import_is_silent_too(shop: Shop) -> None:
+    till = open_shop(shop)
+    till.send(till.export(HISTORY, START, announces=False) + " --fit")
+    await_fitted_tiers(shop)
+    expect(tier_changes(till), [])
+
+
+def test_after_one_event_every_shard_announces_the_fit(shop: Shop) -> None:
+    till = open_shop(shop)
+    buy(till, "new", 1)
+    output = shop.rfmd("fit --scheduled")
+    await_fitted_tiers(shop)
+    expect(tier_changes(till), [*TOP, "new"])
+    expect_words(output, "causes about 20 events")
+
+
+def test_a_restore_does_not_hide_the_earlier_events(shop: Shop) -> None:
+    till = open_shop(shop)
+    buy(till, "new", 1)
+    shop.rfmd("backup --scheduled")
+    shop.stop()
+    shop.data.rename(shop.folder / "lost")
+    shop.rfmd("restore --yes")
+    till.start()
+    shop.wait_for("the customers", lambda: len(shop.totals()) == len(HISTORY) + 1)
+    output = shop.rfmd("fit --apply")
+    shop.wait_for("the tier changes", lambda: set(TOP) <= set(tier_changes(till)))
+    expect_words(output, "causes about 20 events")
