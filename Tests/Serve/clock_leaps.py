@@ -92,6 +92,22 @@ def test_one_order_ends_the_hold_of_all_shards(shop: Shop) -> None:
     shop.wait_for("the timers", lambda: lost(shop) == NAMES)
 
 
+def test_a_click_with_the_new_date_holds_up_no_order(shop: Shop) -> None:
+    open_shop(shop, erasure={"within": "30d"})
+    restart_on(shop, 400)
+    click = {"type": "click", "event_id": "c", "customer_id": "ann", "occurred_at": instant(START + 400 * DAY)}
+    expect(shop.post(click), 200)
+    purchase = {"type": "purchase", "event_id": "p", "order_id": "p", "amount": "5", "occurred_at": instant(START)}
+    expect(shop.post(click | purchase), 200)
+    shop.wait_for("the order behind the click", lambda: shop.totals().get("ann") == (2, 1000))
+    await_hold(shop)
+    restart_on(shop, 1)
+    order(shop, "gus", START + DAY)
+    shop.wait_for("the latest event", lambda: ("gus", "active") in shop.crm.moves())
+    expect(lost(shop), [])
+    assert not has_problem(shop, "state_ahead")
+
+
 def test_a_quiet_shop_needs_no_confirmation(shop: Shop) -> None:
     open_shop(shop)
     for day in 25, 50:

@@ -67,6 +67,31 @@ import Threads
         #expect(rejection.reason == .tooFarInFuture && rejection.field == "updated_at")
     }
 
+    @Test func aHeldClockGivesTheKnownTimeUntilItIsConfirmed() {
+        let (known, leapt) = (KnownTime(load: { Self.now }, store: { _ in }), Self.now + 31 * Self.day)
+        let clock = TrustedClock(known: known, sources: { (real: leapt, monotonic: 0) })
+        #expect(clock.now() == Self.now && clock.unconfirmedNow() == leapt)
+        known.confirm(leapt)
+        #expect(clock.now() == leapt && !clock.isHeld)
+    }
+
+    @Test(arguments: [false, true]) func aClickDuringAHoldKeepsOnlyADateOfItsOwn(hasOwnDate: Bool) throws {
+        let (applier, leapt) = (try Self.applier(), Self.now + 60 * Self.day)
+        let date = hasOwnDate ? leapt - 1_000 : leapt
+        var slice = Slice(version: .zero, wallTime: Self.now, caughtUpAt: nil, ranges: [])
+        slice.leaptTo = leapt
+        let click = #"{"type":"click","event_id":"e","customer_id":"c","occurred_at":"\#(CivilTime.text(date))"}"#
+        let disposition = Array(click.utf8).withUnsafeBytes { value in
+            Array("c".utf8).withUnsafeBytes { key in
+                applier.apply(value, RecordContext(input: 0, key: key, timestamp: leapt, in: slice))
+            }
+        }
+        try #require(disposition == .accepted)
+        #expect(applier.engine.clock == Self.now)
+        applier.engine.finishSlice(advancingTo: leapt)
+        #expect(CustomerReader(applier.engine).features(0).lastEvent == (hasOwnDate ? date : Self.now))
+    }
+
     /// The clock is not steady just after start-up, or while a jump is unconfirmed.
     @Test func clockBecomesSteadyAfterASettlingPeriod() {
         let time = Mutex((real: Self.now, monotonic: Int64(0)))

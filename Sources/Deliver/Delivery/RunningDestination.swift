@@ -82,7 +82,7 @@ package final class RunningDestination: DestinationRunner {
 
     /// Starts both threads. `report` is called from either of them. `erasures` returns the list of erased customers,
     /// and is nil if erasure is not configured. Sending begins once `maySend` returns true. Both threads wait while
-    /// `clock` holds a leap, because the queued messages would expire.
+    /// `clock` holds a leap, because nobody knows whether the queued messages are out of date.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, refusals: KnownRefusals? = nil,
@@ -126,10 +126,10 @@ package final class RunningDestination: DestinationRunner {
 
     /// Reads until the destination stops or something fails.
     private func read(_ ports: FeedPorts) {
-        if clock.heldAt != nil { return }
+        if clock.isHeld { return }
         let feed = TopicFeed(destination, topics, queue, ports, clock: clock, report: report)
         do {
-            while feedThread.shouldRun && clock.heldAt == nil {
+            while feedThread.shouldRun && !clock.isHeld {
                 if try feed.step() { wakeSender.withLock { $0 }() }
                 let (lag, isHealthy) = (feed.lag, feed.isHealthy)
                 // Without an arm, the destination lacks the quiet hours and consents, so its actions must wait.
@@ -150,7 +150,7 @@ package final class RunningDestination: DestinationRunner {
 
     /// Sends until the destination stops or its queue fails.
     private func send(_ inboxes: InboxGuard?) {
-        if clock.heldAt != nil { return }
+        if clock.isHeld { return }
         let pool = WebPool(for: destination)
         let wake = pool.wake
         wakeSender.withLock { $0 = wake }
@@ -158,9 +158,8 @@ package final class RunningDestination: DestinationRunner {
             let sender = try Sender(
                 destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
                 refusals: refusals, inboxes: inboxes,
-                now: clock.knownNow,
-                actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
-            while senderThread.shouldRun && clock.heldAt == nil {
+                now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
+            while senderThread.shouldRun && !clock.isHeld {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)
                 state.withLock {

@@ -14,10 +14,11 @@ extension BackupSaving {
         _ settings: Settings, isScheduled: Bool, load: () throws -> Configuration, warn: (String) -> Void
     ) throws -> (saved: Saved, problems: [String])? {
         let (folder, now) = (BackupFolder(settings), TrustedClock().now())
+        let heldAt = KnownTime(settings).holding(now)
         // The daemon deletes these too, but it may not have run since the snapshots were set aside.
-        SnapshotFolders(settings).deleteExpired(now: now).forEach(warn)
+        SnapshotFolders(settings).deleteExpired(now: heldAt ?? now).forEach(warn)
         if folder.path == nil { return nil }
-        if let heldAt = KnownTime(settings).holding(now) {
+        if let heldAt {
             let leap = KnownTime.describeLeap(from: heldAt, to: now)
             warn("no backup is deleted by age, because \(leap): \(KnownTime.remedy)")
         }

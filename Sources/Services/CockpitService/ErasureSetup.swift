@@ -41,7 +41,7 @@ extension StoreEraser {
         let eraser = StoreEraser(
             erased, followUps: followUps, campaigns: stores.campaigns?.store, period: policy.period,
             deleteCopies: {
-                ServiceFile.deleteExpiredCopies(in: folder, policy, now: clock.knownNow())
+                ServiceFile.deleteExpiredCopies(in: folder, policy, now: clock.now())
             },
             reportProblem: report)
         if let history = stores.history { eraser.attach(history) }

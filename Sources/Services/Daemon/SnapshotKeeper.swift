@@ -73,7 +73,7 @@ final class SnapshotKeeper: Sendable {
                     // The topics have been lost since, and the snapshots from before still need them.
                     if found.map(copy.includes) == false { try folders.move([folders.topicCopyName], to: asideFolder) }
                     found = nil
-                    try save(copy, at: clock.now())
+                    try save(copy, at: clock.unconfirmedNow())
                     isSaved = true
                 }
             } catch is TransportFailure {

@@ -238,7 +238,7 @@ package final class DeliveryService: Sendable {
     /// Whether every destination with an open queue has stored its starting offsets.
     var hasStartingOffsets: Bool {
         // No destination reads during a held leap, which may last for longer than a service may take to start.
-        if clock.heldAt != nil { return true }
+        if clock.isHeld { return true }
         return slots.withLock { $0 }.allSatisfy {
             $0.isRemoved || !($0.running is RunningDestination) || $0.running?.status.lag != nil
         }

@@ -39,7 +39,7 @@ final class ErasureWatch: Sendable {
             sweeper.repeatUntilStopped(pause: ErasureWatch.pollInterval) {
                 let (known, elapsed) = (self.known, clock.elapsed())
                 if elapsed - sweptAt >= min(known.sweepInterval, known.revision == revision ? .max : 5_000) {
-                    sweepIdleQueues(known, now: clock.knownNow())
+                    sweepIdleQueues(known, now: clock.now())
                     (revision, sweptAt) = (known.revision, clock.elapsed())
                 }
             }

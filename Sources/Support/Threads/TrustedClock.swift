@@ -58,8 +58,19 @@ package final class TrustedClock: Sendable {
         return Int64(time.tv_sec) * 1_000 + Int64(time.tv_nsec) / 1_000_000
     }
 
-    /// Returns the trusted wall-clock time, in ms since the Unix epoch.
-    package func now() -> Int64 {
+    /// Returns the trusted wall-clock time, in ms since the Unix epoch. While a leap is held, it stands still at the
+    /// known time, so that nothing falls due or expires because of the leap.
+    package func now() -> Int64 { read().now }
+
+    /// Returns `now()` and, while a leap is held, `unconfirmedNow()` as of the same instant.
+    package func read() -> (now: Int64, leaptTo: Int64?) {
+        let time = unconfirmedNow()
+        guard let heldAt = known?.holding(time) else { return (time, nil) }
+        return (heldAt, time)
+    }
+
+    /// Returns the time including a held leap. Use it only to stamp a record, or to compare with such a stamp.
+    package func unconfirmedNow() -> Int64 {
         let (real, monotonic) = sources()
         return state.withLock { state in
             let offset = real - monotonic
@@ -80,21 +91,8 @@ package final class TrustedClock: Sendable {
         }
     }
 
-    /// The known time, while this clock has leapt from it and nothing has confirmed that. Meanwhile, no timer may fire and
-    /// nothing may be deleted for its age.
-    package var heldAt: Int64? { known?.holding(now()) }
-
-    /// Returns the time by which ages are measured: `now()`, or the known time while a leap is held.
-    package func knownNow() -> Int64 {
-        let time = now()
-        return known?.holding(time) ?? time
-    }
-
-    /// Returns `now()`, or nil while a leap is held.
-    package func confirmedNow() -> Int64? {
-        let time = now()
-        return known?.holding(time) == nil ? time : nil
-    }
+    /// True while this clock has leapt from the known time, and nothing has confirmed that.
+    package var isHeld: Bool { known?.holding(unconfirmedNow()) != nil }
 
     /// The system time jump that is waiting to be adopted, if any.
     package var jump: Jump? {

@@ -47,6 +47,8 @@ package struct Slice: Sendable, Equatable {
     package var installsVersion = false
     /// The wall-clock time of the slice, in ms.
     package var wallTime: Int64
+    /// What the machine's clock showed, in ms, if that was an unconfirmed leap. `wallTime` is then the known time.
+    package var leaptTo: Int64?
     /// The time in ms at which all inputs were known to be read up to their end offsets, or nil if any input was
     /// lagging.
     package var caughtUpAt: Int64?
@@ -68,9 +70,8 @@ package struct Slice: Sendable, Equatable {
     }
 
     fileprivate var flags: UInt8 {
-        [installsVersion, caughtUpAt != nil, pausesActions, !recalled.isEmpty, hasReadGap].reversed().reduce(0) {
-            $0 << 1 | ($1 ? 1 : 0)
-        }
+        let bits = [installsVersion, caughtUpAt != nil, pausesActions, !recalled.isEmpty, hasReadGap, leaptTo != nil]
+        return bits.reversed().reduce(0) { $0 << 1 | ($1 ? 1 : 0) }
     }
 
     package init(version: Digest, wallTime: Int64, caughtUpAt: Int64?, ranges: [Range<Int64>]) {
@@ -155,6 +156,7 @@ package struct JournalRecord: Sendable, Equatable {
                 buffer.append(range.lowerBound)
                 buffer.append(range.upperBound)
             }
+            if let leaptTo = slice.leaptTo { buffer.append(leaptTo) }
             if !slice.recalled.isEmpty { buffer.append(UInt32(slice.recalled.count)) }
             for recalled in slice.recalled {
                 buffer.append(recalled.call)
@@ -202,6 +204,7 @@ package struct JournalRecord: Sendable, Equatable {
                 }
                 slice.pausesActions = flags & 4 != 0
                 slice.hasReadGap = flags & 16 != 0
+                if flags & 32 != 0 { slice.leaptTo = try reader.read(Int64.self) }
                 for _ in 0..<(flags & 8 == 0 ? 0 : try reader.read(UInt32.self)) {
                     let call: UInt32 = try reader.read()
                     guard let history = ContactHistory(encoded: try reader.readLengthPrefixed()) else { return nil }

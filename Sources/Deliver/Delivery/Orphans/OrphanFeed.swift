@@ -27,7 +27,7 @@ package final class OrphanFeed {
         (self.name, self.queue, self.actionsTopic) = (name, queue, actionsTopic)
         (self.clock, self.report) = (clock, report)
         _ = try queue.recover()
-        try queue.noteRemoval(now: clock.now())
+        try queue.noteRemoval(now: clock.unconfirmedNow())
         let owner = try queue.owner()
         var destination = Destination(name: name, kind: owner.kind ?? .webhook)
         (destination.actions.routes, destination.actions.routesEndAt) = (owner.routes, owner.removedAt)
@@ -43,7 +43,7 @@ package final class OrphanFeed {
     /// Reads for a short while. `running` has the queues of the configured destinations by name.
     package func step(running: [String: DeliveryQueue]) throws {
         if let feed { _ = try feed.step() } else { clock.sleep(200) }
-        guard let now = clock.confirmedNow() else { return }
+        let now = clock.now()
         if try queue.hasStaleActions(at: now) { _ = try queue.removeStaleActions(at: now, except: []) }
         if try queue.counts().stored == 0 {
             hasReported = false

@@ -37,7 +37,6 @@ package final class Sweeper: Sendable {
     }
 
     /// The first sweep waits too, so that the services can catch up with what has expired while rfmd was stopped.
-    /// Nothing is swept while `clock` holds a leap.
     package func start(clock: TrustedClock) {
         let interval = min(Self.intervalMilliseconds, scrubInterval ?? .max)
         thread.withLock {
@@ -45,8 +44,7 @@ package final class Sweeper: Sendable {
                 while true {
                     wakeup.wait(timeout: Int32(interval))
                     if isStopping.load(ordering: .relaxed) { return }
-                    guard let now = clock.confirmedNow() else { continue }
-                    let problems = sweep(at: now)
+                    let problems = sweep(at: clock.now())
                     problem.withLock { $0 = problems.first }
                     problems.forEach(onProblem)
                 }

@@ -188,7 +188,8 @@ final class FollowedShard {
         if !shard.isReplaying {
             caughtUpAt = context.clock.elapsed()
             if let end = source.endOffset(of: journal), end.offset <= nextJournalOffset {
-                confirmedAt = end.requestedAt
+                // The cockpit compares this with the system time, and would take a held time for a lag of months.
+                confirmedAt = context.clock.isHeld ? context.clock.unconfirmedNow() : end.requestedAt
             }
             return try read(shard, source) || didReadJournal
         }
@@ -274,7 +275,7 @@ final class FollowedShard {
     func asOf(_ source: any RecordSource) -> Int64? {
         guard let shard, let clock = shard.engine.clock else { return nil }
         guard shard.applier.version.clockMode == .wall, pendingRecords.isEmpty, !shard.isReplaying else { return clock }
-        guard let now = context.clock.confirmedNow() else { return clock }
+        let now = context.clock.now()
         var idleUntil = Int64.max
         for input in shard.inputs {
             guard input.bufferedCount == 0,
@@ -290,7 +291,7 @@ final class FollowedShard {
     /// Returns how far the state lags behind the daemon's, in ms, or nil if it is not loaded.
     func lagMilliseconds(_ source: any RecordSource) -> Int64? {
         guard let shard else { return nil }
-        if shard.applier.version.clockMode == .wall, context.clock.heldAt == nil, let asOf = asOf(source) {
+        if shard.applier.version.clockMode == .wall, let asOf = asOf(source) {
             return max(0, context.clock.now() - asOf)
         }
         return replayLagMilliseconds

@@ -78,7 +78,7 @@ final class IntakeAssignment {
                 try IntakeAssignment.abortHangingTransactions(options, ports, member, reader, committer)
             } catch { throw .transport(error) }
             let pause = { () throws(TransportFailure) in try member.pauseWhileBusy() }
-            var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.knownNow())
+            var (state, erased) = try IntakeAssignment.load(options, reader, member, now: ports.clock.now())
             try IntakeAssignment.check(state, options, reader, pause)
             var partitionedInputs = options.directInputs
             if state.partitioner == nil {
@@ -94,7 +94,7 @@ final class IntakeAssignment {
             committer.stop()
             throw error
         }
-        let watch = SourceWatch(options.watch, records: state.watchRecords, now: ports.clock.knownNow())
+        let watch = SourceWatch(options.watch, records: state.watchRecords, now: ports.clock.now())
         mapper = IntakeMapper(options, state.owners, ports.schemas?(), partitioner, identity: identity, watch: watch)
         previousCounts = control.statusStore.status.intake ?? IntakeStatus()
         committedCounts = previousCounts
@@ -246,7 +246,7 @@ final class IntakeAssignment {
         guard let position else { return range.first }
         if position >= range.first && position <= range.end { return position }
         let gap = reader.describeLoss(
-            in: [partition], since: readUntil, now: ports.clock.now(), progress: member.pollWhileBusy)
+            in: [partition], since: readUntil, now: ports.clock.unconfirmedNow(), progress: member.pollWhileBusy)
         // `--rebuild` accepts data loss only the first time this process takes over the intake. Any later loss is an
         // error.
         if options.allowsRebuild && !control.hasRecovered {
@@ -318,14 +318,13 @@ final class IntakeAssignment {
     private func makeBatch() throws(TransportFailure) -> IntakeBatch {
         var batch = IntakeBatch()
         let now = IntakeMapper.ClockReading(ports.clock)
-        mapper.heldAt = ports.clock.known?.holding(now.wallTime)
         // The extra second spares most records a header when the producer's clock is slightly ahead.
         if identity != nil { batch.latestTimestamp = now.wallTime + 1_000 }
         if needsPreamble {
             batch.stateRecords += [.format(1), .group(options.group)]
             needsPreamble = false
         }
-        mapper.watch.noteWatermark(readUntil, answeredAt: records.answeredAt(member.source), now: now.wallTime)
+        mapper.watch.noteWatermark(readUntil, answeredAt: records.answeredAt(member.source), now: now.knownTime)
         // Compute the read-until time before mapping more records, so that it covers only committed events.
         addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)
         var changed = batch.stateRecords.isEmpty ? [] : records.skipTransactionMarkers()
@@ -335,13 +334,14 @@ final class IntakeAssignment {
             batch.bytes.count + batch.deadLetterBytes < IntakeAssignment.maxBytes,
             identity?.hasTooManyOpenMerges != true
         {
-            guard let index = records.next(wallTime: now.wallTime, member.source) else {
+            guard let index = records.next(wallTime: now.knownTime, member.source) else {
                 if try records.read(from: member.source) { continue }
                 break
             }
             // During a backlog, the batch will fill up. Growing it once saves copying it again and again.
             if count > 2_000 { batch.bytes.reserve(IntakeAssignment.maxBytes * 9 / 8 - batch.bytes.count) }
-            let run = records.nextRecords(of: index, wallTime: now.wallTime, limit: IntakeAssignment.maxRecords - count)
+            let run = records.nextRecords(
+                of: index, wallTime: now.knownTime, limit: IntakeAssignment.maxRecords - count)
             let partition = records.inputs[index].partition
             let (done, reason) = mapper.map(run, of: partition, now, headers: member.source.headers, into: &batch)
             reportBlocked(reason, of: partition, at: done < run.count ? run[run.startIndex + done].offset : 0)
@@ -426,7 +426,9 @@ final class IntakeAssignment {
 
     private func addReadUntil(_ caughtUpAt: Int64?, _ batch: inout IntakeBatch) {
         // The time may also move backwards, if the clock was ahead and has been corrected.
-        if let caughtUpAt, caughtUpAt != readUntil, records.hasBufferedRecords || isReadUntilDue,
+        // A held time is repeated, because the shards would otherwise conclude that the intake has stopped.
+        if let caughtUpAt, caughtUpAt != readUntil || ports.clock.isHeld && isReadUntilDue,
+            records.hasBufferedRecords || isReadUntilDue,
             mapper.catchUp(to: caughtUpAt, &batch)
         {
             readUntil = caughtUpAt
@@ -452,7 +454,7 @@ final class IntakeAssignment {
         (status.problem, status.flows) = (blockedReason, mapper.watch.status)
         status.areActionsHeld = mapper.watch.areActionsHeld
         identity?.describe(in: &status)
-        if let stalled = identity?.stalledEvent(now: ports.clock.now(), elapsed: now) {
+        if let stalled = identity?.stalledEvent(now: ports.clock.unconfirmedNow(), elapsed: now) {
             ports.observer.observe(stalled, worker: IntakeAssignment.workerNumber)
         }
         control.statusStore.update { $0.intake = status }

@@ -174,7 +174,7 @@ final class IntakeIdentity {
         nextPeriodAt = clock.elapsed() + erasure.period
         let filler = ControlRecord(.filler).encoded
         for partition in 0..<partitions {
-            batch.add(key: [], value: filler, partition: partition, timestamp: clock.now())
+            batch.add(key: [], value: filler, partition: partition, timestamp: clock.unconfirmedNow())
         }
     }
 }

@@ -11,13 +11,17 @@ final class IntakeMapper {
     /// A reading of the wall clock, and whether the clock is steady or may still be corrected.
     struct ClockReading {
         let isSteady: Bool
+        /// The time against which records are checked, and with which they are stamped. It includes a held leap.
         let wallTime: Int64
+        /// The time without a held leap. The intake's clocks never go back, so they must not pass it.
+        let knownTime: Int64
 
         init(_ clock: TrustedClock) {
             // Read `isSteady` first, so that the reading has the new time if a clock jump is accepted between the two
             // reads.
             isSteady = clock.isSteady
-            wallTime = clock.now()
+            let (now, leaptTo) = clock.read()
+            (wallTime, knownTime) = (leaptTo ?? now, now)
         }
     }
 
@@ -34,8 +38,6 @@ final class IntakeMapper {
     private(set) var unused: [String: TopicRecordCounts] = [:]
     var reporter = IntakeReporter()
     let watch: SourceWatch
-    /// The known time while a leap of the clock is held. The intake's clocks never go back, so they must not pass it.
-    var heldAt: Int64?
 
     init(
         _ options: IntakeOptions, _ owners: OrderOwnerIndex, _ schemas: (any SchemaSource)?,
@@ -74,7 +76,7 @@ final class IntakeMapper {
             }
             identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             identity?.noteRead(timestamp, now: now.wallTime, &batch)
-            let arrivedAt = usesWallClock ? min(timestamp, heldAt ?? now.wallTime) : nil
+            let arrivedAt = usesWallClock ? min(timestamp, now.knownTime) : nil
             if headers.isEmpty, let value = record.value,
                 let event = passThrough(value, timestamp, now.wallTime, mapper)
             {
@@ -93,7 +95,7 @@ final class IntakeMapper {
                 addAnnouncements(timestamp, to: &batch)
                 continue
             }
-            var outcome = read(record, of: partition, headers, now.wallTime, mapper)
+            var outcome = read(record, of: partition, headers, now, mapper)
             watch.note(outcome, of: mapper, from: source, arrivedAt: arrivedAt)
             addAnnouncements(timestamp, to: &batch)
             if case .events = outcome {
@@ -106,11 +108,11 @@ final class IntakeMapper {
                     }
                 }
                 let rejection = route(
-                    mapper.events, headers, timestamp, now.wallTime, isReimported: isReimported, &batch)
+                    mapper.events, headers, timestamp, now, isReimported: isReimported, &batch)
                 if let rejection { outcome = .rejected(rejection) }
             }
             if !mapper.refusals.isEmpty {
-                _ = route(mapper.refusals, headers, timestamp, now.wallTime, isReimported: false, &batch)
+                _ = route(mapper.refusals, headers, timestamp, now, isReimported: false, &batch)
             }
             switch outcome {
             case .events: used += 1
@@ -118,7 +120,7 @@ final class IntakeMapper {
                 if reason == .erased {
                     identity?.router.counts.droppedEvents += 1
                     // The router may have to announce the erasure, and to store what it has declined.
-                    _ = route([], headers, timestamp, now.wallTime, isReimported: false, &batch)
+                    _ = route([], headers, timestamp, now, isReimported: false, &batch)
                 }
                 unused[partition.topic, default: TopicRecordCounts()].records.count(.skipped)
                 reporter.countSkipped(partition.topic)
@@ -156,7 +158,7 @@ final class IntakeMapper {
     /// Tells the watch that every source was read to its end at `time`. Returns false if the shards must first learn
     /// what the watch has concluded, because their timers would otherwise fire up to that time without it.
     func catchUp(to time: Int64, _ batch: inout IntakeBatch) -> Bool {
-        watch.catchUp(to: usesWallClock ? min(time, heldAt ?? time) : nil)
+        watch.catchUp(to: usesWallClock ? time : nil)
         defer { addAnnouncements(time, to: &batch) }
         return watch.announcements.isEmpty
     }
@@ -170,16 +172,18 @@ final class IntakeMapper {
     }
 
     private func read(
-        _ record: RawRecord, of partition: TopicPartition, _ headers: [RecordHeader], _ wallTime: Int64,
+        _ record: RawRecord, of partition: TopicPartition, _ headers: [RecordHeader], _ now: ClockReading,
         _ mapper: RecordMapper
     ) -> RecordMapper.Outcome {
-        let timestamp = record.timestamp ?? wallTime
+        let timestamp = record.timestamp ?? now.wallTime
         var source = SourceRecord(
             topic: partition.topic, partition: partition.partition, offset: record.offset, timestamp: timestamp,
             key: record.key, value: record.value)
-        (source.latestEventTime, source.latestUpdateTime) = latestTimes(timestamp, wallTime)
-        let arrivedAt = min(timestamp, heldAt ?? timestamp)
-        source.defaultUpdateTime = identity.map { usesWallClock ? min(max($0.clock, arrivedAt), wallTime) : $0.clock }
+        (source.latestEventTime, source.latestUpdateTime) = latestTimes(timestamp, now.wallTime)
+        let arrivedAt = min(timestamp, now.knownTime)
+        source.defaultUpdateTime = identity.map {
+            usesWallClock ? min(max($0.clock, arrivedAt), now.wallTime) : $0.clock
+        }
         let outcome: RecordMapper.Outcome
         if headers.isEmpty {
             outcome = mapper.read(source)
@@ -219,7 +223,7 @@ final class IntakeMapper {
     /// Adds a record's events to the batch. If merging or erasure is configured, the events pass through the
     /// `CustomerRouter`, which may reject the record.
     private func route(
-        _ events: [RecordMapper.Event], _ headers: [RecordHeader], _ timestamp: Int64, _ wallTime: Int64,
+        _ events: [RecordMapper.Event], _ headers: [RecordHeader], _ timestamp: Int64, _ now: ClockReading,
         isReimported: Bool,
         _ batch: inout IntakeBatch
     ) -> Rejection? {
@@ -228,13 +232,13 @@ final class IntakeMapper {
             return nil
         }
         defer { identity.addChanges(to: &batch) }
-        let time = usesWallClock ? min(timestamp, heldAt ?? wallTime) : events.lazy.compactMap(\.time).max()
+        let time = usesWallClock ? min(timestamp, now.knownTime) : events.lazy.compactMap(\.time).max()
         if let time { identity.advanceClock(to: time, &batch) }
         var attempt: [UInt8] { headers.last { $0.name == SourceRecord.replayHeader }?.value ?? [] }
         // A request that a restore has copied keeps its first timestamp, unless it was replayed since.
         let copy = headers.last?.name == SourceRecord.copyHeader ? headers.last?.value : nil
         let receivedAt = copy.flatMap { Int64(String(decoding: $0, as: UTF8.self)) }.map { min(max($0, 0), timestamp) }
-        return identity.router.route(events, receivedAt: receivedAt ?? timestamp, now: wallTime, attempt: attempt) {
+        return identity.router.route(events, receivedAt: receivedAt ?? timestamp, now: now.wallTime, attempt: attempt) {
             add($0, timestamp, isReimported: isReimported, to: &batch)
         }
     }

@@ -14,8 +14,6 @@ final class ActiveShard {
     /// started a snapshot.
     private(set) var journalOffsets: [UInt64: Int64]
     var snapshot: SnapshotProgress?
-    /// When to look again at records that wait for a leap of the clock to be confirmed, in monotonic ms.
-    var nextLeapCheckAt = Int64.min
     private var nextSnapshotAt: Int64
     private let snapshotInterval: Int64
     private let clock: TrustedClock

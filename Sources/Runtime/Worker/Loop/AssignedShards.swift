@@ -113,46 +113,29 @@ final class AssignedShards {
     }
 
     private func nextSlice(_ active: ActiveShard) throws(WorkerFailure) -> Slice? {
-        let (shard, wallTime, configured) = (active.shard, ports.clock.now(), session.configuredVersion)
+        let (shard, configured) = (active.shard, session.configuredVersion)
+        shard.confirmOrderDates(to: ports.clock, headers: source.headers)
+        let (wallTime, leaptTo) = ports.clock.read()
         if (shard.versionDigest != configured.digest || active.profiles.needsSweep) && shard.engine.isSettled {
             try shard.checkCompatible(configured, session.versions)
             return sliceTowardsConfiguredVersion(shard, wallTime: wallTime)
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
         // moment. Wait for the clock to settle rather than rejecting the records.
-        if !ports.clock.isSteady && shard.hasRecordTooFarAhead(of: wallTime) {
+        if !ports.clock.isSteady && shard.hasRecordTooFarAhead(of: leaptTo ?? wallTime) {
             if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil
         }
-        if let slice = cutSlice(active, wallTime: wallTime) { return slice }
-        return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
-    }
-
-    /// While a leap of the clock is held, records still count, and orders may confirm the leap for all shards.
-    private func cutSlice(_ active: ActiveShard, wallTime: Int64) -> Slice? {
-        let shard = active.shard
-        if let known = ports.clock.known, known.holding(wallTime) != nil {
-            if ports.clock.elapsed() < active.nextLeapCheckAt { return nil }
-            let dates = shard.bufferedDates(wallTime: wallTime, headers: source.headers)
-            if let date = dates.ofOrders { known.confirm(date) }
-            if let heldAt = known.holding(wallTime), shard.applier.version.clockMode == .wall {
-                let time = max(heldAt, dates.ofAllEvents)
-                // An event with the new date would either move the clock or be rejected, so it waits.
-                guard known.holding(time) == nil else {
-                    active.nextLeapCheckAt = ports.clock.elapsed() + 1_000
-                    return nil
-                }
-                return shard.cutSlice(heldAt: time, wallTime: wallTime, endOffsets: endOffsets(of: shard))
-            }
+        if var slice = shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets(of: shard)) {
+            slice.leaptTo = leaptTo
+            return slice
         }
-        return shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets(of: shard))
+        return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
     }
 
     private func sliceTowardsConfiguredVersion(_ shard: Shard, wallTime: Int64) -> Slice? {
         let configured = session.configuredVersion
-        let heldAt = ports.clock.known?.holding(wallTime)
-        let step = shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard))
-        switch heldAt == nil ? step : Shard.InstallStep.install {
+        switch shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard)) {
         case .wait:
             return nil
         case .advanceClock(let time):
@@ -160,7 +143,7 @@ final class AssignedShards {
             slice.caughtUpAt = time
             return slice
         case .install:
-            var slice = Slice(version: configured.digest, wallTime: heldAt ?? wallTime, caughtUpAt: nil, ranges: [])
+            var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
             slice.installsVersion = true
             session.observe(.versionInstalled(shard: shard.index, version: configured.digest.short))
             return slice

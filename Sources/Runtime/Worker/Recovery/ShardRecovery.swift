@@ -183,7 +183,7 @@ struct ShardRecovery {
             lacksStart || ((try? context.reader.range(of: $0).first) ?? 0) > state?.offsets[$0.topic] ?? 0
         }
         if truncated.isEmpty { return "" }
-        let (since, now) = (state?.clock, context.clock.now())
+        let (since, now) = (state?.clock, context.clock.unconfirmedNow())
         return ". " + context.reader.describeLoss(in: truncated, since: since, now: now, progress: context.progress)
     }
 

@@ -32,9 +32,9 @@ extension RecordApplier {
     /// appends their state to `handovers`.
     package func apply(_ record: ControlRecord, _ context: RecordContext, mute: Mute) -> Disposition {
         if record.kind == .filler { return .control }
-        let knownAt = min(context.timestamp ?? context.wallTime, context.wallTime)
+        let knownAt = min(context.timestamp ?? context.now, context.now)
         if record.kind.isAboutOrders {
-            if record.kind == .importEnds { engine.noteEndOfImport(readAt: context.wallTime) }
+            if record.kind == .importEnds { engine.noteEndOfImport(readAt: context.now) }
             noteOrders(record, at: version.clockMode == .wall ? knownAt : nil)
             return .control
         }

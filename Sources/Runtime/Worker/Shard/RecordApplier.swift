@@ -14,6 +14,8 @@ package struct RecordContext {
     package var timestamp: Int64?
     /// When the record's slice was created, in wall-clock ms. A slice is a group of records that are applied together.
     package var wallTime: Int64
+    /// The known time, if `wallTime` is an unconfirmed leap. The record is checked as usual, but applied no later.
+    package var heldAt = Int64.max
     /// True if the record is being read again to rebuild lost state. Its offset had already been committed before the
     /// rebuild, so its events were already sent.
     package var wasSentBefore = false
@@ -38,6 +40,15 @@ package struct RecordContext {
         self.timestamp = timestamp
         self.wallTime = wallTime
     }
+
+    @inline(__always)
+    package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, in slice: Slice) {
+        self.init(input: input, key: key, timestamp: timestamp, wallTime: slice.leaptTo ?? slice.wallTime)
+        if slice.leaptTo != nil { heldAt = slice.wallTime }
+    }
+
+    /// The latest time to which the record may move the wall clock of its shard.
+    var now: Int64 { min(wallTime, heldAt) }
 
     /// Sets the fields that come from headers. CloudEvents headers are only read if `mapping` asks for them.
     package mutating func readHeaders(_ headers: [RecordHeader], _ mapping: Mapping) {
@@ -147,8 +158,23 @@ package final class RecordApplier {
         let liveMute: Mute = context.wasSentBefore ? .rebuild : .none
         var input = input(decoder, isPending: isPending, mute: isBackfill ? .backfill : liveMute, context)
         if context.isBackfill && timestamp >= engine.emitFrom && engine.announces(input) { input.mute = liveMute }
-        if context.isBackfill { engine.noteBackfill(input, readAt: context.wallTime) }
-        return apply(input, at: usesWallClock ? knownAt : event.pointee.occurredAt)
+        if context.isBackfill { engine.noteBackfill(input, readAt: context.now) }
+        if timestamp > context.heldAt && usesWallClock && event.pointee.kind != .feedback {
+            removeLeap(from: &input, context)
+        }
+        return apply(input, at: usesWallClock ? min(knownAt, context.now) : event.pointee.occurredAt)
+    }
+
+    /// Gives the known time to a click or a profile whose only date is the stamp of a clock that has leapt. It would
+    /// otherwise override all others until that date. A refusal keeps the stamp, so that no earlier grant can lift it.
+    @inline(never)
+    private func removeLeap(from input: inout EngineInput, _ context: RecordContext) {
+        guard input.kind == .click || input.kind == .profile, input.occurredAt == context.timestamp,
+            input.occurredAt > context.wallTime - RecordApplier.clockTolerance
+        else { return }
+        let update = PortraitUpdate(input.portrait)
+        let refusals = update.statements(version.schema, at: input.occurredAt, isLiveProfile: false)
+        if refusals.isEmpty { input.occurredAt = max(context.heldAt, engine.clock ?? .min) }
     }
 
     /// Applies the refusals of a record that is otherwise unusable. They do not advance the clock.

@@ -27,12 +27,12 @@ extension Shard {
             InputCursor(nextIndex: starts[$0], end: ends[$0], sentUpTo: sentUpTo(inputs[$0]))
         }
         if inputs.count == 1 {
-            apply(upTo: ends[0], of: 0, &cursors[0], slice.wallTime, headers)
+            apply(upTo: ends[0], of: 0, &cursors[0], slice, headers)
         } else {
             var nextIndex = starts
             while let input = nextInput(nextIndex, ends, slice.wallTime) {
                 nextIndex[input] += 1
-                apply(upTo: nextIndex[input], of: input, &cursors[input], slice.wallTime, headers)
+                apply(upTo: nextIndex[input], of: input, &cursors[input], slice, headers)
             }
         }
         engine.finishSlice(advancingTo: slice.caughtUpAt)
@@ -83,7 +83,7 @@ extension Shard {
 
     /// Applies the next records of one input, stopping before the buffer index `last`.
     private func apply(
-        upTo last: Int, of input: Int, _ cursor: inout InputCursor, _ wallTime: Int64,
+        upTo last: Int, of input: Int, _ cursor: inout InputCursor, _ slice: Slice,
         _ headers: (RawRecord) -> [RecordHeader]
     ) {
         let (applier, engine, decoder) = (applier, engine, applier.decoders[input])
@@ -98,8 +98,7 @@ extension Shard {
                     to: engine, records, &cursor.prefetchedUpTo, upTo: min(cursor.end, nextIndex + 1 + lookahead))
                 cursor.nextIndex += 1
                 let record = records[nextIndex]
-                var context = RecordContext(
-                    input: input, key: record.key, timestamp: record.timestamp, wallTime: wallTime)
+                var context = RecordContext(input: input, key: record.key, timestamp: record.timestamp, in: slice)
                 context.wasSentBefore = record.offset < cursor.sentUpTo
                 let recordHeaders = headers(record)
                 if !recordHeaders.isEmpty {
@@ -116,7 +115,7 @@ extension Shard {
                     // Sample only the input's last record in each slice. That costs almost nothing, and at low traffic
                     // it covers every record.
                     if cursor.nextIndex == cursor.end && !context.isBackfill && !context.isUndated {
-                        noteLateness(decoder, record.timestamp ?? wallTime)
+                        noteLateness(decoder, record.timestamp ?? context.wallTime)
                     }
                 case .rejected(let rejection): reject(record, input, rejection, headers)
                 case .control: if record.key?.isEmpty != false { cursor.fillers += 1 }

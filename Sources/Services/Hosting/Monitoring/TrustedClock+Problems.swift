@@ -6,8 +6,8 @@ import Threads
 
 extension TrustedClock {
     package var problems: [HealthProblem] {
-        guard let heldAt else { return [] }
-        let text = "timers and messages wait, because the clock has leapt ahead from \(CivilTime.text(heldAt))"
+        guard isHeld else { return [] }
+        let text = "timers and messages wait, because the clock has leapt ahead from \(CivilTime.text(now()))"
         return [HealthProblem(.clockLeapt, text, remedy: KnownTime.remedy)]
     }
 }

@@ -176,7 +176,7 @@ struct ShardAudit {
         }) {
             let head = pendingByInput[next].removeFirst()
             let earlierEffects = engine.effects.count
-            let disposition = apply(head.offset, head.entry, input: next, slice.wallTime, record.genesis)
+            let disposition = apply(head.offset, head.entry, input: next, slice, record.genesis)
             suspensions.check(head.entry, disposition, engine, from: earlierEffects)
             counts.count(disposition)
             guard case .rejected(let rejection) = disposition else { continue }
@@ -229,10 +229,10 @@ struct ShardAudit {
         }
     }
 
-    private func apply(_ offset: Int64, _ entry: LogEntry, input: Int, _ reading: Int64, _ genesis: Genesis)
+    private func apply(_ offset: Int64, _ entry: LogEntry, input: Int, _ slice: Slice, _ genesis: Genesis)
         -> Disposition
     {
-        var context = RecordContext(input: input, key: entry.key, timestamp: entry.sourceTimestamp, wallTime: reading)
+        var context = RecordContext(input: input, key: entry.key, timestamp: entry.sourceTimestamp, in: slice)
         if let limit = genesis.rebuiltOffsets[applier.version.mappings[input].topic] {
             context.wasSentBefore = offset < limit
         }
