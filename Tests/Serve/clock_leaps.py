@@ -1,5 +1,7 @@
 """The machine's clock leaps by months, rightly or wrongly. A customer is lost after 45 days without an order."""
 
+import pathlib
+
 from health import kinds
 from processes import request
 from served_shop import Shop, expect, expect_words
@@ -62,6 +64,36 @@ def test_a_wrong_clock_at_a_start_costs_no_customer_and_no_backup(shop: Shop) ->
     shop.wait_for("the latest event", lambda: ("hal", "active") in shop.crm.moves())
     expect(lost(shop), [])
     assert not has_problem(shop, "clock_leapt") and not has_problem(shop, "state_ahead")
+
+
+def back_up(shop: Shop, day: int) -> pathlib.Path:
+    """Makes a backup of the stopped shop on that day, and returns its file."""
+    shop.clock.set(START + day * DAY)
+    earlier = set(shop.folder.glob("backups/*"))
+    shop.rfmd("backup")
+    (file,) = set(shop.folder.glob("backups/*")) - earlier
+    return file
+
+
+def test_a_backup_from_a_hold_outlasts_the_confirmation(shop: Shop) -> None:
+    open_shop(shop, erasure={"within": "30d"}, backup={"folder": str(shop.folder / "backups")})
+    shop.stop()
+    old, held = back_up(shop, 1), back_up(shop, 60)
+    shop.rfmd("resume --clock-is-right --yes")
+    back_up(shop, 61)
+    expect((old.exists(), held.exists()), (False, True))
+    back_up(shop, 89)
+    assert not held.exists(), "the backup outlasts erasure.within"
+
+
+def test_a_backup_under_a_wrong_clock_expires_by_the_right_one(shop: Shop) -> None:
+    open_shop(shop, erasure={"within": "30d"}, backup={"folder": str(shop.folder / "backups")})
+    shop.stop()
+    held = back_up(shop, 400)
+    back_up(shop, 1)
+    assert held.exists(), "the backup was deleted early"
+    back_up(shop, 29)
+    assert not held.exists(), "the backup outlasts erasure.within"
 
 
 def test_a_wrong_clock_at_a_start_costs_no_owner_of_an_order(shop: Shop) -> None:

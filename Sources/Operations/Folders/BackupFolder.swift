@@ -45,22 +45,28 @@ package struct BackupFolder: Sendable {
     package func newPath(at time: Int64, label: String? = nil) throws(TextFailure) -> String {
         guard let path else { throw TextFailure(text: "name a file, or set backup.folder in the configuration") }
         try ServiceFile.createFolder(path)
-        // With the date of an unconfirmed leap, this backup would pass for the newest until that date, and not expire.
-        let date = known.holding(time).map { max($0, files.first?.time ?? $0) + 1 } ?? time
-        let stamp = CivilTime.text(date).replacing(":", with: "_")
+        // During a held leap, either date may turn out to be right. The first one keeps the names in order.
+        let earliest = known.holding(time).map { max($0, files.first?.earliest ?? $0) + 1 }
+        let dates = (earliest.map { "\(CivilTime.text($0))-or-" } ?? "") + CivilTime.text(time)
+        let stamp = dates.replacing(":", with: "_")
         return "\(path)/\(prefix)\(stamp)\(label.map { "-\($0)" } ?? "")\(BackupFormat.suffix)"
     }
 
     /// The files that `newPath` has named for this group, newest first. `kind` is the label, or ends with `.tmp`.
-    var files: [(path: String, time: Int64, kind: Substring)] {
+    /// Of two dates, `time` is the later one, unless the clock or a newer backup shows that it had not come.
+    var files: [(path: String, time: Int64, earliest: Int64, kind: Substring)] {
         guard let path else { return [] }
-        let pattern = /(\d{4}-\d\d-\d\dT[\d_.]{12}Z)(-[a-z]+|)\.rfmbackup(\.\d+\.tmp)?/
+        let pattern = /(\d{4}-\d\d-\d\dT[\d_.]{12}Z)(?:-or-([^Z]+Z))?(-[a-z]+|)\.rfmbackup(\.\d+\.tmp)?/
+        func parse(_ stamp: Substring) -> Int64? { CivilTime.parse(String(stamp.replacing("_", with: ":"))) }
+        var limit = TrustedClock.systemClocks().real
         return (Files.names(inFolder: path) ?? []).filter { $0.hasPrefix(prefix) }.sorted(by: >).compactMap { name in
             guard let match = name.dropFirst(prefix.count).wholeMatch(of: pattern),
-                let named = CivilTime.parse(String(match.1.replacing("_", with: ":"))),
+                let earliest = parse(match.1), let latest = parse(match.2 ?? match.1),
                 let modified = BackupFolder.modified("\(path)/\(name)")
             else { return nil }
-            return ("\(path)/\(name)", min(named, modified), match.3 ?? match.2)
+            if match.2 == nil { limit = min(limit, earliest) }
+            let named = latest < limit + Self.day ? latest : earliest
+            return ("\(path)/\(name)", min(named, modified), min(earliest, modified), match.4 ?? match.3)
         }
     }
 
