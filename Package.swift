@@ -413,7 +413,7 @@ let package = Package(
             "SimulatorTests",
             [
                 "Simulator", "rfmd-simulate", "Model", "Rules", "Engine", "Codec", "Worker", "SnapshotStore",
-                "PortContract", "TestSupport", "Intake",
+                "PortContract", "TestSupport", "Intake", "Threads",
             ]),
         tests(
             "BrokerTests",

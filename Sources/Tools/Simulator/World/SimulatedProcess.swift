@@ -89,6 +89,7 @@ final class SimulatedProcess: @unchecked Sendable {
         }
         return TrustedClock(
             settleMilliseconds: world.mutation == .clockJumpTrusted ? 0 : world.options.agreement,
+            known: world.knownTime,
             sources: { [unowned self] in (world.scheduler.now + skew, world.scheduler.now + monotonicClockOffset) },
             interval: elapsed,
             pause: { [unowned self] in world.scheduler.wait($0) })

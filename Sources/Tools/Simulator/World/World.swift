@@ -2,6 +2,7 @@
 // invariants afterwards. Some runs have an intake, the stage that maps and repartitions source topics.
 import Codec
 import Model
+import Threads
 import Worker
 
 /// This class can be `Sendable` because a simulation is single-threaded.
@@ -60,6 +61,8 @@ final class World: @unchecked Sendable {
     var inDoubtCommitPercent = 0
     /// The largest forward clock skew that a correct worker may have accepted, in ms.
     var maxTrustedSkew: Int64 = 50
+    /// The note of the time that the processes share. Only a script sets it, because no random jump is a leap.
+    var knownTime: KnownTime?
 
     // The results of the run, for the auditor and for the report.
     var statistics = Statistics()
