@@ -213,11 +213,7 @@ extension SourceWatch {
         // Somebody signs up every six days.
         let signUps = (0..<21).map { time("2026-01-05T12:00") + $0 * 6 * day }
         watch.deliver((runs + signUps).sorted(), from: "tracker")
-        let announcements = watch.takeAnnouncements()
-        #expect(announcements.allSatisfy { $0.contains(" 2026-01-") })
-        withKnownIssue("in a source's first weeks, its billing run looks like a weekly one") {
-            #expect(announcements == [])
-        }
+        #expect(watch.takeAnnouncements() == [])
     }
 
     @Test func missingClicksAreAProblemButHoldNothing() {
