@@ -246,9 +246,9 @@ class IdentityWorkload:
                 attributes["marketing"] = False
             self._click(customer_id=cookie, anonymous=True)
             send = self.random.choice([self._profile, self._profile, self._purchase])
-            is_guest = send == self._purchase and not self.for_daemon and len(self.lines) % 2
-            send(customer_id=cookie, anonymous=True, attributes=attributes,
-                 also=[f"{cookie}@guest.example"] if is_guest else None)
+            send(customer_id=cookie, anonymous=True, attributes=attributes)
+        if not self.for_daemon:
+            self._purchase(customer_id=cookie, anonymous=True, also=[f"{cookie}@guest.example"], attributes={})
 
     def _by_address(self) -> None:
         self._advance_clock()
