@@ -283,11 +283,25 @@ import Testing
     }
     #endif
 
-    /// Both faults leave somebody without a message, and send none to anybody who has not agreed (decision 0079).
-    @Test func aStrangersStatementsStayWithTheStranger() throws {
+    @Test(arguments: ["", "visitors: { keep: 30d }"]) func aLoginTakesNoStrangersRefusal(visitors: String) throws {
+        func result(_ records: String...) throws -> String? {
+            try consents("rudderstack", [Self.agreedAccount] + records, settings: "identity: {}\n\(visitors)").last
+        }
         let refusal = Self.call(#""email":"\#(Self.bea)","marketing":false"#)
-        let ann = try consents("rudderstack", [Self.agreedAccount, refusal, Self.link]).last
-        withKnownIssue("a link merges every refusal") { #expect(ann == "granted") }
+        #expect(try result(refusal, Self.link) == "granted")
+        #expect(try result(Self.signUp, Self.link, refusal) == "granted")
+        #expect(try result(refusal.replacing(Self.bea, with: Self.ann), Self.link) == "refused")
+        #expect(try result(Self.call(#""marketing":false"#), Self.link) == "refused")
+    }
+
+    @Test func aGuestKeepsTheGrantOfTheirOrder() throws {
+        #expect(try consents(of: Self.bea, "rudderstack", [Self.login, Self.purchase]) == ["granted"])
+        let stranger = Self.call(#""email":"\#(Self.ann)","marketing":false"#)
+        #expect(try consents(of: "b", "rudderstack", [Self.purchase, stranger]) == ["granted"])
+    }
+
+    /// The fault leaves Bea without a message, and sends none to anybody who has not agreed (decision 0079).
+    @Test func aStrangersStatementsStayWithTheStranger() throws {
         let registration = Self.login.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
         let bea = try consents(of: "8", "rudderstack", [Self.login, Self.signUp, registration]).last
         withKnownIssue("a stranger's grant is dropped") { #expect(bea == "granted") }
@@ -301,7 +315,7 @@ import Testing
             "", type: #""type":"track","event":"Unsubscribed","properties":{"email":"\#(Self.bea)"}"#)
         let records = [bea, Self.agreedAccount, Self.call(#""email":"\#(Self.bea)""#), Self.link, erasure, unsubscribe]
         let ann = try consents("rudderstack", records, settings: "identity: {}\nerasure: {}").last
-        withKnownIssue("an erasure reaches only the customer's own ids") { #expect(ann == "granted") }
+        #expect(ann == "granted")
     }
 
     /// If the account had the digest of Bea's address, which her erasure would not remove, it would gain her grant here.

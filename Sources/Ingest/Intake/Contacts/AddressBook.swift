@@ -1,5 +1,6 @@
 // Records which ids use which email addresses, where the alias table does not say so: for an address that two accounts
 // share, that is only a contact attribute, or that an id spells in its own way. It also records which ids are accounts.
+import Model
 
 package struct AddressBook: Sendable {
     package struct Entry: Equatable, Sendable {
@@ -8,6 +9,12 @@ package struct AddressBook: Sendable {
         package var addresses: [[UInt8]]
         /// True if the id has ordered as an account. It is recorded only with `identity.link_accounts: false`.
         package var isAccount: Bool
+        /// True if the id has given an address in an anonymous call.
+        package var isBrowser = false
+        /// The digests of the addresses in a tracker's calls that were signed in as this id, the newest last.
+        package var logins: [Digest] = []
+        /// The digest of the first address with which a tracker has reported an anonymous order for this id.
+        package var firstBuyer: Digest?
 
         package init(id: [UInt8], addresses: [[UInt8]] = [], isAccount: Bool = false) {
             (self.id, self.addresses, self.isAccount) = (id, addresses, isAccount)
@@ -19,6 +26,7 @@ package struct AddressBook: Sendable {
 
     private var entries: [[UInt8]: Entry] = [:]
     private var users: [[UInt8]: Set<[UInt8]>] = [:]
+    private var accountsByLogin: [Digest: Set<[UInt8]>] = [:]
 
     package init(_ stored: some Sequence<Entry> = []) { for entry in stored { self[entry.id] = entry } }
 
@@ -29,13 +37,52 @@ package struct AddressBook: Sendable {
                 users[address]?.remove(id)
                 if users[address]?.isEmpty == true { users[address] = nil }
             }
+            for login in entries[id]?.logins ?? [] {
+                accountsByLogin[login]?.remove(id)
+                if accountsByLogin[login]?.isEmpty == true { accountsByLogin[login] = nil }
+            }
             entries[id] = newValue
+            for login in newValue?.logins ?? [] { accountsByLogin[login, default: []].insert(id) }
             for address in newValue?.addresses ?? [] { users[address, default: []].insert(id) }
         }
     }
+
+    func accounts(with login: Digest) -> Set<[UInt8]> { accountsByLogin[login] ?? [] }
 
     func isCrowded(_ address: [UInt8]) -> Bool { (users[address]?.count ?? 0) > 100 }
 
     /// Returns the ids that use an address, in byte order.
     func users(of address: [UInt8]) -> [[UInt8]] { (users[address] ?? []).sorted { $0.lexicographicallyPrecedes($1) } }
+}
+
+extension AddressBook.Entry {
+    /// The fields of the entry's record (docs/development/formats/intake.md).
+    package var fields: [[UInt8]] {
+        var words = [isAccount ? "account" : "id"]
+        if isBrowser { words.append("browser") }
+        if let firstBuyer { words.append("buyer=\(firstBuyer)") }
+        words += logins.map { "login=\($0)" }
+        let marks: [[UInt8]] = words.map { Array($0.utf8) }
+        return [id] + marks + addresses
+    }
+
+    /// There must be at least two fields.
+    package init(fields: [[UInt8]]) {
+        self.init(id: fields[0], isAccount: fields[1].elementsEqual("account".utf8))
+        for field in fields[2...] {
+            if field.elementsEqual("browser".utf8) {
+                isBrowser = true
+            } else if let buyer = Self.digest(in: field, after: "buyer=") {
+                firstBuyer = buyer
+            } else if let login = Self.digest(in: field, after: "login=") {
+                logins.append(login)
+            } else {
+                addresses.append(field)
+            }
+        }
+    }
+
+    private static func digest(in field: [UInt8], after prefix: String) -> Digest? {
+        field.starts(with: prefix.utf8) ? Digest(hexBytes: field.dropFirst(prefix.count)) : nil
+    }
 }

@@ -20,6 +20,8 @@ extension CustomerRouter {
                 return apply(said.refusals, toAddressesOf: namedID, given, event, emit)
             }
             event.call = .stranger
+        }
+        if event.call == .stranger {
             for address in given { apply(said.refusals, toAddress: address, from: person, event, emit) }
             return
         }
@@ -28,6 +30,10 @@ extension CustomerRouter {
         let isAnonymousClick = event.kind == .click && (event.isAnonymous || event.also.contains(namedID))
         if isStaff(namedID) || isAnonymousClick { return apply(said, toAddressesOf: namedID, given, event, emit) }
         for address in given where aliases.survivor(of: address) != person { noteUse(of: address, by: person) }
+        if event.call != nil, event.caller?.kind != .guest, var entry = book[person], !entry.isAccount {
+            entry.isBrowser = true
+            setBookEntry(entry, for: person)
+        }
         apply(said, toAddressesOf: namedID, given, event, emit)
         var inherited = said
         inherited.add(refusals(of: said.isEmpty ? given : addingAddresses(of: namedID, to: given)))
@@ -87,7 +93,7 @@ extension CustomerRouter {
         consents?.read(event, receivedAt: receivedAt, now: now).said.refusals ?? ContactHistory()
     }
 
-    private func refusals(of ids: [[UInt8]]) -> ContactHistory {
+    func refusals(of ids: [[UInt8]]) -> ContactHistory {
         ids.compactMap { ledger[$0] }.reduce(into: ContactHistory()) { $0.add($1.refusals) }
     }
 
@@ -123,7 +129,7 @@ extension CustomerRouter {
         return usableAddresses(addresses + ids + ids.flatMap { book[$0]?.addresses ?? [] })
     }
 
-    private func usableAddresses(_ texts: [[UInt8]]) -> [[UInt8]] {
+    func usableAddresses(_ texts: [[UInt8]]) -> [[UInt8]] {
         var seen: Set<[UInt8]> = []
         return texts.compactMap(\.plainAddress).filter {
             $0.count <= Limits.customerIDBytes && identity?.ignores($0) != true

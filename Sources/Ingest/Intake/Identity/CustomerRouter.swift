@@ -150,14 +150,18 @@ package final class CustomerRouter {
         }
         noteSpelling(event.customer)
         if event.isOrder && identity?.linksAccounts == false && !event.isPayer { noteAccount(of: event) }
-        if aliases.isEmpty && event.also.isEmpty && event.formerOwner == nil && !event.isLinkOnly && consents == nil {
+        noteCaller(of: event, at: time, now: now, emit)
+        let isPlain = event.also.isEmpty && event.formerOwner == nil && !event.isLinkOnly && event.call == nil
+        if isPlain && aliases.isEmpty && consents == nil {
             return emit(.event(event, survivor: nil))
         }
         let namedID = Array(event.customer)
-        for id in event.weakerIDs where !isAddressOfStranger(id, in: event) {
+        for id in event.weakerIDs where !isAddressOfStranger(id, in: event) && !leavesToHolder(id, in: event) {
             link(id, to: namedID, event, at: time, now: now, emit)
+            forgetStrangers(in: id, event)
         }
         var event = event
+        if isStrangerToBuyer(event) { event.call = .stranger }
         routeConsents(of: &event, receivedAt: receivedAt, now: now, emit)
         // A stranger's unsubscribe has now reached their address, and says nothing about the account.
         if event.call == .stranger && event.kind == .feedback { return }
@@ -165,7 +169,8 @@ package final class CustomerRouter {
         removeFromFormerOwner(event, at: time, newOwner: survivor, emit)
         // If no attribute is declared, a profile update is read only to link its ids, and is not passed on.
         if event.isLinkOnly { return }
-        emit(.event(event, survivor: survivor == namedID ? nil : survivor))
+        // Only an event with a survivor is written anew, which the mark of a stranger's call needs too.
+        emit(.event(event, survivor: survivor == namedID && event.call != .stranger ? nil : survivor))
     }
 
     private func removeFromFormerOwner(
@@ -212,7 +217,7 @@ package final class CustomerRouter {
     /// Links `id` to the event's customer, `namedID`, if it is safe to do so. An id that is already someone else's
     /// alias is not linked, so that a shared device or address never joins two accounts. For the same reason, the
     /// survivor of an explicit merge is not linked, because an account may have been merged into it.
-    private func link(
+    func link(
         _ id: [UInt8], to namedID: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64,
         _ emit: (Output) -> Void
     ) {
@@ -416,7 +421,7 @@ package final class CustomerRouter {
     }
 
     /// Remembers a request, so that it erases nobody when a restore or a recount reads it again.
-    private func decline(_ request: Digest?, _ reason: RejectionReason?) {
+    func decline(_ request: Digest?, _ reason: RejectionReason?) {
         if let request { changes.erasedRecords += erased.decline(request, reason) }
     }
 

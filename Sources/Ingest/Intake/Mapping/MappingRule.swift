@@ -20,6 +20,8 @@ final class MappingRule: Sendable {
     let anonymous: AnonymousRule?
     /// Marks an event whose contacts and consents could reach an account through a link.
     let anonymousCall: AnonymousRule?
+    /// Marks a call that is not signed in. It is nil unless ids are linked.
+    let anonymousCaller: AnonymousRule?
     let isOptional: Bool
     let rejection: Rejection?
     private let sources: [[SourceMapping.Source]]
@@ -36,6 +38,7 @@ final class MappingRule: Sendable {
         let isVisit = event.keepsVisitors && [.click, .profile, .feedback].contains(event.kind)
         let isPersonal = links && schema.attributes.contains { $0.type == .contact || $0.type == .consent }
         (anonymous, anonymousCall) = (isVisit ? AnonymousRule(event) : nil, isPersonal ? AnonymousRule(event) : nil)
+        anonymousCaller = links ? AnonymousRule(event) : nil
         (rejection, isLowerBound) = (event.rejection, event.isLowerBound)
         sources = Field.allCases.map { event.fields[$0] ?? [] }
     }

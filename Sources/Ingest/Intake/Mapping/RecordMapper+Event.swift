@@ -32,6 +32,8 @@ extension RecordMapper {
         /// Set if the id is anonymous, with or without `visitors`, and the event has contacts, consents or an address in
         /// `also`. The mapper writes `own` into `json`, and the router corrects the value here if the id is an alias.
         package var call: AnonymousCall?
+        /// Who has made a tracker's call, if that helps to tell the users of a browser apart.
+        var caller: Caller?
         /// Other ids of the same customer, from the strongest (such as an account) to the weakest (such as a cookie).
         package var also: [[UInt8]] = []
         /// For a pending order, the other ids that are email addresses and have ordered before.

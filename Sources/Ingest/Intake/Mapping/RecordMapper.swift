@@ -188,7 +188,7 @@ package final class RecordMapper {
                 let (hasContact, hasConsent) = writer.write(rule, to: jsonWithPortraits)
                 if hasConsent { appendNamedAddress(of: event, to: jsonWithPortraits) }
                 if hasContact || hasConsent || event.event.also.contains(where: { $0.plainAddress != nil }),
-                    isAnonymous(event.customer, by: rule.anonymousCall, rule)
+                    event.event.caller?.kind == .guest || isAnonymous(event.customer, by: rule.anonymousCall, rule)
                 {
                     pendingEvents[index].event.call = .own
                 }
@@ -299,7 +299,9 @@ package final class RecordMapper {
         let order = rule.concernsOrder ? try orderID(rule) : nil
         if order == nil && (rule.kind == .refund || rule.kind == .order) { throw fields.missing(rule, .orderID) }
         if let order { _ = try lengthChecked(order, .orderID) }
-        let latest = try latestOwner(rule, order, status)
+        let caller = findCaller(rule, order)
+        var latest = try latestOwner(rule, order, status)
+        if let caller, caller.kind == .guest { latest = (customer: range(of: caller.id), former: nil) }
         let found: Range<Int>? = if let latest { latest.customer } else { try customerOfSale(rule, order) }
         guard let customer = found else {
             if let order { addOwner(anonymousOwner(), of: order, rule, status) }
@@ -402,6 +404,9 @@ package final class RecordMapper {
         event.sale = saleReport(
             rule, order, customer, amounts, status: status, eventID: eventID, occurredAt: occurredAt,
             updatedAt: updatedAt)
+        if let caller { attach(caller, to: &event, order, customer) }
+        let describesGuest = caller?.kind == .guest && caller?.isInferred == false
+        let hasPortrait = status != "pending" && (!isOverruled || describesGuest)
         if let order, let former = latest?.former {
             let removal = removal(
                 of: order, from: former, currency: amounts?.currency.code, occurredAt: occurredAt, updatedAt: updatedAt)
@@ -410,7 +415,7 @@ package final class RecordMapper {
         pendingEvents.append(
             PendingEvent(
                 event: event, customer: customer, json: start..<json.count, item: fields.item,
-                portraitRule: status == "pending" || isOverruled ? nil : rule, rule: rule, eventID: eventID))
+                portraitRule: hasPortrait ? rule : nil, rule: rule, eventID: eventID))
         if let order, !isErased { addOwner(customer, of: order, rule, status, updatedAt: updatedAt) }
         return nil
     }

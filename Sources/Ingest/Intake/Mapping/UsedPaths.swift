@@ -20,7 +20,7 @@ struct UsedPaths {
             conditions += rule.when
             for field in Field.allCases { essential += rule.sources(field).flatMap(\.allPaths) }
             for source in rule.excluded + rule.into { essential += source.allPaths }
-            let marks = (rule.anonymous ?? rule.anonymousCall)?.flags ?? []
+            let marks = (rule.anonymous ?? rule.anonymousCaller)?.flags ?? []
             for source in rule.also + rule.person + marks { supplementary += source.allPaths }
             for source in rule.orderNumbers + rule.references { supplementary += source.allPaths }
             for source in rule.feedback.values.joined() { supplementary += source.allPaths }

@@ -61,8 +61,9 @@ struct SurvivingPeople {
             if let older, let known = id.withUnsafeBytes(older.ordinal(of:)), older.features(known).ordersTotal > 0 {
                 continue
             }
-            let addresses = isErasedSinceBase(id) ? [] : book[Digest(of: id)]?.addresses ?? []
-            if id.plainAddress == nil { newAccounts.append(.init(id: id, addresses: addresses, isAccount: true)) }
+            var entry = (isErasedSinceBase(id) ? nil : book[Digest(of: id)]) ?? AddressBook.Entry(id: id)
+            entry.isAccount = true
+            if id.plainAddress == nil { newAccounts.append(entry) }
         }
     }
 

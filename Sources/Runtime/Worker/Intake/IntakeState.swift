@@ -99,11 +99,7 @@ package enum IntakeStateRecord: Equatable {
                 if $0.isOfPayer { words.append("payer") }
                 return Array(([$0.id, $0.into] + words.map { Array($0.utf8) }).joined(separator: [Self.separator]))
             }
-        case .addresses(_, let entry):
-            entry.map {
-                let kind = Array(($0.isAccount ? "account" : "id").utf8)
-                return Array(([$0.id, kind] + $0.addresses).joined(separator: [Self.separator]))
-            }
+        case .addresses(_, let entry): entry.map { Array($0.fields.joined(separator: [Self.separator])) }
         case .hasErased: Array("1".utf8)
         }
     }
@@ -161,11 +157,7 @@ package enum IntakeStateRecord: Equatable {
             guard let digest = Digest(hex: String(decoding: key.dropFirst("addresses/".count), as: UTF8.self)),
                 value == nil || parts.count >= 2
             else { return nil }
-            let entry = value.map { _ in
-                AddressBook.Entry(
-                    id: parts[0], addresses: Array(parts[2...]), isAccount: parts[1].elementsEqual("account".utf8))
-            }
-            self = .addresses(key: digest, entry)
+            self = .addresses(key: digest, value == nil ? nil : AddressBook.Entry(fields: parts))
             return
         }
         let owner = Array("owner/".utf8)

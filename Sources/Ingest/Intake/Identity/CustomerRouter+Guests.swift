@@ -1,0 +1,95 @@
+// Keeps the people who share a browser apart by the email addresses in a tracker's calls, and joins a guest to the
+// account with their address (docs/visitors.md, "Orders of guests"). It notes addresses only as digests, because a
+// person's erasure does not reach a browser that is somebody else's.
+import Model
+
+extension CustomerRouter {
+    /// Returns the addresses of whoever holds a browser without an account, because they have ordered or refused in it.
+    func anonymousHolder(of browser: [UInt8]) -> [Digest] {
+        guard let entry = book[browser], entry.isBrowser else { return [] }
+        if let buyer = entry.firstBuyer { return [buyer] }
+        return refusals(of: entry.addresses).isEmpty ? [] : entry.addresses.map { Digest(of: $0) }
+    }
+
+    /// Returns a person's addresses, except for those from anonymous calls, which may be a stranger's.
+    func ownAddresses(of id: [UInt8]) -> [Digest] {
+        let person = aliases.survivor(of: id)
+        let ids = [person] + aliases.aliases(of: person)
+        let entries = ids.compactMap { book[$0] }.filter { !$0.isBrowser }
+        let addresses = usableAddresses(ids + entries.flatMap(\.addresses))
+        return addresses.map { Digest(of: $0) } + entries.flatMap(\.logins)
+    }
+
+    /// Returns true for an address that has ordered in somebody else's browser, unless it is an account's id.
+    func isGuest(_ id: [UInt8]) -> Bool {
+        guard let entry = book[id] else { return false }
+        return entry.firstBuyer == Digest(of: id) && entry.logins.isEmpty
+    }
+
+    /// Returns true if any reading has found this guest in the browser. A recount cannot find that out again once the
+    /// browser's holder is erased.
+    func wasGuest(_ address: [UInt8], in browser: [UInt8]) -> Bool {
+        erased.declined[Self.visit(of: address, to: browser)] != nil
+    }
+
+    private static func visit(of address: [UInt8], to browser: [UInt8]) -> Digest {
+        Digest(of: address, seed: Digest(of: browser).low)
+    }
+
+    /// Notes the caller's address. If a guest and an account both have it, the guest is linked to the account.
+    func noteCaller(of event: RecordMapper.Event, at time: Int64, now: Int64, _ emit: (Output) -> Void) {
+        guard let caller = event.caller, let address = caller.address, !caller.isInferred else { return }
+        let digest = Digest(of: address)
+        var entry = book[caller.id] ?? AddressBook.Entry(id: caller.id)
+        switch caller.kind {
+        case .visitor: return
+        case .buyer:
+            entry.isBrowser = true
+            entry.firstBuyer = entry.firstBuyer ?? digest
+        case .guest:
+            entry.firstBuyer = digest
+            if erasure != nil { decline(Self.visit(of: address, to: caller.namedID), nil) }
+        case .account:
+            if entry.logins.contains(digest) { return }
+            entry.logins = entry.logins.suffix(AddressBook.addressesPerID - 1) + [digest]
+        }
+        setBookEntry(entry, for: caller.id)
+        guard isGuest(address), aliases[address] == nil, event.customer.elementsEqual(caller.id) else { return }
+        let accounts = Set(book.accounts(with: digest).map(aliases.survivor))
+        if accounts.count == 1, let account = accounts.first {
+            link(address, to: account, event, at: time, now: now, emit)
+        }
+    }
+
+    /// Returns true if a login must not link a browser, because it holds somebody else's orders or refusals.
+    func leavesToHolder(_ browser: [UInt8], in event: RecordMapper.Event) -> Bool {
+        guard let caller = event.caller, caller.kind == .account, aliases[browser] == nil else { return false }
+        let holder = anonymousHolder(of: browser)
+        if holder.isEmpty { return false }
+        let own = ownAddresses(of: caller.id)
+        if own.isEmpty || own.contains(where: holder.contains) { return false }
+        counts.refusedLinks += 1
+        return true
+    }
+
+    /// Forgets what strangers gave as their address in an account's browser. The account must have signed in with an
+    /// address, because otherwise it may have taken the browser's as its contact, whose refusals must still reach it.
+    func forgetStrangers(in browser: [UInt8], _ event: RecordMapper.Event) {
+        guard let caller = event.caller, var entry = book[browser], entry.isBrowser, !entry.addresses.isEmpty,
+            book[caller.id]?.logins.isEmpty == false, aliases.survivor(of: browser) == aliases.survivor(of: caller.id)
+        else { return }
+        let own = ownAddresses(of: caller.id)
+        entry.addresses.removeAll { !own.contains(Digest(of: $0)) }
+        setBookEntry(entry, for: browser)
+    }
+
+    /// Returns true if an anonymous call gives only new addresses in an unlinked browser in which somebody has ordered.
+    func isStrangerToBuyer(_ event: RecordMapper.Event) -> Bool {
+        guard event.call != nil, let entry = book[Array(event.customer)], entry.isBrowser, aliases[entry.id] == nil,
+            let buyer = entry.firstBuyer
+        else { return false }
+        var given = event.addresses
+        if let address = event.caller?.address { given.append(address) }
+        return !given.isEmpty && !given.contains { Digest(of: $0) == buyer || entry.addresses.contains($0) }
+    }
+}

@@ -1,0 +1,96 @@
+// Decides whose order a tracker reports from a browser in which nobody is signed in (docs/visitors.md, "Orders of
+// guests"). If the order has an email address, and the browser is somebody else's, that address is the customer.
+import Codec
+import Model
+
+/// The person who has made a tracker's call.
+struct Caller {
+    enum Kind {
+        /// The caller is signed in.
+        case account
+        /// The caller is not signed in, and the call concerns no order.
+        case visitor
+        /// The caller orders under the browser's anonymous id.
+        case buyer
+        /// The caller orders in somebody else's browser, so their id is their address.
+        case guest
+    }
+
+    var kind: Kind
+    /// The customer id in the record.
+    var namedID: [UInt8]
+    var address: [UInt8]?
+    /// True if the guest is known from the order's first record, and this one lacks their address.
+    var isInferred = false
+
+    var id: [UInt8] { kind == .guest ? address ?? namedID : namedID }
+    var addressDigest: Digest? { address.map { Digest(of: $0) } }
+}
+
+extension RecordMapper {
+    /// Returns nil if the current item is no tracker's call, or says nothing about who uses the browser.
+    func findCaller(_ rule: MappingRule, _ order: Range<Int>?) -> Caller? {
+        guard mapping.isTracker, !view.record.isLimitedToClicks, let router, let marks = rule.anonymousCaller,
+            let named = try? fields.identifier(rule, .customerID)
+        else { return nil }
+        let id = Array(fields.bytes(named))
+        let isSignedIn = !isAnonymous(named, by: marks, rule)
+        let address = router.usableAddresses(fields.customerIDs(rule.portrait.addresses, rule)).first
+        // A refund or a repeat follows its order, whoever uses the browser by now.
+        if !isSignedIn || rule.kind == .refund, let order, let stored = owner(of: order, isProvisional: false),
+            !fields.bytes(stored).isPlaceholderCustomer
+        {
+            let buyer = Array(fields.bytes(stored))
+            if router.isGuest(buyer) || !earlierAddresses(of: buyer, as: .guest).isEmpty {
+                return Caller(kind: .guest, namedID: id, address: buyer, isInferred: address != buyer)
+            }
+            if !isSignedIn && address != buyer { return nil }
+        }
+        if isSignedIn { return router.isStaff(id) ? nil : Caller(kind: .account, namedID: id, address: address) }
+        guard let address else { return nil }
+        if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
+        if isGuest(address, in: id, rule, router) { return Caller(kind: .guest, namedID: id, address: address) }
+        return rule.kind == .refund ? nil : Caller(kind: .buyer, namedID: id, address: address)
+    }
+
+    /// Passes the caller on to the router, and stores the owner of an anonymous purchase for its refunds.
+    func attach(_ caller: Caller, to event: inout Event, _ order: Range<Int>?, _ customer: Range<Int>) {
+        guard fields.bytes(customer).elementsEqual(caller.id) else { return }
+        event.caller = caller
+        if caller.kind == .guest { event.sale?.hasWeakBuyer = true }
+        if caller.kind != .account, event.kind == .purchase, let order {
+            newOwners.append(NewOwner(order: order, customer: customer, isProvisional: false))
+        }
+    }
+
+    private func isGuest(_ address: [UInt8], in browser: [UInt8], _ rule: MappingRule, _ router: CustomerRouter) -> Bool
+    {
+        if router.wasGuest(address, in: browser) { return true }
+        // Any other order from before an erasure may be the erased person's, and must not return under their address.
+        if let erasure = router.erased[browser], let time = try? fields.time(rule, .occurredAt),
+            router.drops(erasure, at: time, isOrder: true)
+        {
+            return false
+        }
+        let known = addressesOfHolder(of: browser, router)
+        return !known.isEmpty && !known.contains(Digest(of: address))
+    }
+
+    /// Returns the addresses of the browser's account. If it has none, they are those of its anonymous holder.
+    private func addressesOfHolder(of browser: [UInt8], _ router: CustomerRouter) -> [Digest] {
+        let anonymous = router.anonymousHolder(of: browser) + earlierAddresses(of: browser, as: .buyer)
+        var account = router.aliases.survivor(of: browser)
+        if account == browser {
+            let login = pendingEvents.first { $0.event.caller?.kind == .account && $0.event.also.contains(browser) }
+            guard anonymous.isEmpty, let caller = login?.event.caller else { return anonymous }
+            account = caller.id
+        }
+        let own = router.ownAddresses(of: account) + earlierAddresses(of: account, as: .account)
+        return own.isEmpty ? anonymous : own
+    }
+
+    /// Returns the addresses from an id's earlier calls in the current batch, which the router has not seen yet.
+    private func earlierAddresses(of id: [UInt8], as kind: Caller.Kind) -> [Digest] {
+        pendingEvents.compactMap(\.event.caller).filter { $0.kind == kind && $0.id == id }.compactMap(\.addressDigest)
+    }
+}

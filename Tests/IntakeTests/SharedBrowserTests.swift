@@ -1,0 +1,97 @@
+// Tests that an order with a guest's own address is that guest's, whoever else uses the browser.
+import Config
+import Intake
+import Testing
+import Worker
+
+@Suite struct SharedBrowserTests {
+    private typealias S = SeveralSources
+    private static let settings = ["identity: {}", "identity: {}\nattributes: { email: contact, marketing: consent }"]
+
+    private func call(_ members: String, by name: String?) -> S.Record {
+        let traits = name.map { #""email":"\#($0)@example.org""# } ?? ""
+        return S.Record(
+            topic: "web",
+            json: #"{\#(members),"anonymousId":"tablet","context":{"traits":{\#(traits)}},"timestamp":"\#(S.time(0))"}"#
+        )
+    }
+
+    private func login(_ account: Int, _ name: String?) -> S.Record {
+        call(#""type":"identify","messageId":"login\#(account)","userId":"\#(account)""#, by: name)
+    }
+
+    private func order(_ id: Int, _ name: String?, total: Int, event: String = "Order Completed") -> S.Record {
+        let properties = #""properties":{"order_id":"\#(id)","total":\#(total)}"#
+        return call(#""type":"track","event":"\#(event)","messageId":"\#(event)\#(id)",\#(properties)"#, by: name)
+    }
+
+    /// Returns the customers after the calls have arrived one by one, and after they have arrived in one batch.
+    private func customers(_ calls: [S.Record], _ settings: String) throws -> [[String]] {
+        let batch = S.Record(topic: "web", json: #"{"batch":[\#(calls.map(\.json).joined(separator: ","))]}"#)
+        let sources = S(settings: settings, inputs: ["{ topic: web, format: segment }"])
+        return try sources.replay([calls, [batch]]).map(\.customers)
+    }
+
+    @Test(arguments: settings) func guestsKeepTheirOrdersAndRefunds(settings: String) throws {
+        let calls = [
+            login(7, "ann"), order(1, "Ann", total: 10), order(2, "bea", total: 20), order(3, "cy", total: 40),
+            order(2, nil, total: 5, event: "Order Refunded"), order(3, nil, total: 40), login(8, "cy"),
+        ]
+        for result in try customers(calls, settings) {
+            #expect(result == ["7 1 1000", "8 1 4000", "bea@example.org 1 1500"])
+        }
+    }
+
+    @Test(arguments: settings) func theOrderOfArrivalChangesOnlyTheGuestsID(settings: String) throws {
+        for calls in S.permutations([login(7, "ann"), order(1, "ann", total: 10), order(2, "bea", total: 20)]) {
+            let guest = calls[0].json == order(2, "bea", total: 20).json ? "tablet" : "bea@example.org"
+            for result in try customers(calls, settings) { #expect(result == ["7 1 1000", "\(guest) 1 2000"]) }
+        }
+    }
+
+    @Test(arguments: settings) func anAccountWithoutAnAddressIsTakenForTheFirstBuyer(settings: String) throws {
+        let calls = [login(7, nil), order(1, "ann", total: 10), order(2, "bea", total: 20), order(3, "ann", total: 40)]
+        for result in try customers(calls, settings) { #expect(result == ["7 2 5000", "bea@example.org 1 2000"]) }
+    }
+
+    @Test func aRecountAfterTheMembersErasureKeepsOnlyTheGuestsOrders() throws {
+        let calls = [login(7, "ann"), order(1, "ann", total: 10), order(2, "bea", total: 20)]
+        let first = try read(calls + [call(#""type":"delete","userId":"7""#, by: nil)])
+        #expect(first.buyers == ["7", "bea@example.org"])
+        #expect(try read(calls, erased: first.router.erased).buyers == ["bea@example.org"])
+    }
+
+    @Test func anAddressIsStoredAsTextOnlyWhereItIsTheID() throws {
+        let calls = [order(1, "bea", total: 10), login(7, "ann"), order(2, "cy", total: 20)]
+        let entries = try read(calls).router.takeChanges().bookEntries.compactMap { $0.entry }
+        #expect(entries.map { String(decoding: $0.id, as: UTF8.self) } == ["tablet", "7", "cy@example.org"])
+        for entry in entries {
+            #expect(entry.addresses.isEmpty)
+            #expect(AddressBook.Entry(fields: entry.fields) == entry)
+        }
+    }
+
+    /// Reads the calls with an intake that knows only the erased list, as in a recount.
+    private func read(_ calls: [S.Record], erased: ErasedList = ErasedList()) throws -> (
+        buyers: [String], router: CustomerRouter
+    ) {
+        let sources = S(settings: "identity: {}\nerasure: {}", inputs: ["{ topic: web, format: segment }"])
+        let configuration = try sources.configuration
+        let mapper = RecordMapper(configuration.sources[0], owners: OrderOwnerIndex(isStored: false))
+        let router = CustomerRouter(identity: configuration.identity, erasure: configuration.erasure, erased: erased)
+        mapper.router = router
+        let now = Int64(S.start + 60) * 1_000
+        var buyers: [String] = []
+        for call in calls {
+            Array(call.json.utf8).withUnsafeBytes { value in
+                _ = mapper.read(
+                    SourceRecord(topic: "web", partition: 0, offset: 0, timestamp: now, key: nil, value: value))
+                _ = router.route(mapper.events, receivedAt: now, now: now) { output in
+                    guard case .event(let event, let survivor) = output, event.isOrder else { return }
+                    buyers.append(String(decoding: survivor ?? Array(event.customer), as: UTF8.self))
+                }
+            }
+        }
+        return (buyers, router)
+    }
+}
