@@ -112,8 +112,10 @@ export const isChanging = ({ status, startedAt }) =>
   Boolean(status) && Math.abs(Date.now() - startedAt) < (status === 'sending' ? DELIVERY_MS : 60000);
 
 /** @type {(card: Card, quietUntil: ?string) => Array} What the status means, unless that is obvious. */
-export function statusNotes({ status, startedAt, skipped, phases: [current] }, quietUntil) {
+export function statusNotes({ status, startedAt, skipped, selection, phases: [current] }, quietUntil) {
   const counts = { a: total(current, 'delivered'), b: total(current, 'entered') },
+    // The trigger of a one-off campaign ends only if its time was missed.
+    missed = selection?.trigger?.once ? current?.skipped?.ended : 0,
     link = status === 'unconfirmed' && h('a', { class: 'text', href: href('operations') }, t('nav.operations'));
   return [
     status === 'scheduled' &&
@@ -122,6 +124,7 @@ export function statusNotes({ status, startedAt, skipped, phases: [current] }, q
     ['running', 'waiting', 'unconfirmed'].includes(status) && quietNotice(quietUntil),
     ['sending', 'stopped', 'unconfirmed', 'unsent'].includes(status) &&
       h('p', {}, t(`campaign.status.${status}.text`, counts), link),
+    missed > 0 && h('p', {}, t('campaign.missed', { n: missed })),
     skipped > 0 && h('p', {}, t('campaign.skipped', { n: skipped })),
   ];
 }

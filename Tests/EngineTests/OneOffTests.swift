@@ -57,6 +57,24 @@ import Testing
         #expect(try run(shop(), rules(at: time(ofDay: 12) - 3_600_000)) == [])
     }
 
+    /// The entry is due 1 ms after the campaign's time.
+    @Test(arguments: [3_600_000, 3_600_001] as [Int64], [Edition.third, .fourth])
+    func aMissedOneIsSkipped(delay: Int64, edition: Edition) throws {
+        let sale = try rules(at: time(ofDay: 13)).playbooks[0].source
+        let engine = try shop(Merging.engine(rules: Merging.rules(playbooks: [sale], edition: edition)))
+        engine.wallTime = time(ofDay: 13) + delay
+        let expected = delay > 3_600_000 && edition == .fourth ? ["a trialSkipped sale ended"] : sent
+        #expect(try run(engine, for: Merging.day + delay) == expected)
+    }
+
+    @Test func aLaterTimeAlsoAppliesToThoseWhoAreWaiting() throws {
+        let engine = try shop()
+        #expect(try run(engine, rules(wait: Merging.day)) == [])
+        let moved = try rules(at: time(ofDay: 15), wait: Merging.day)
+        #expect(try run(engine, moved, for: 3 * Merging.day) == ["a trialSkipped sale removed"])
+        #expect(try run(engine, for: Merging.day) == sent)
+    }
+
     @Test func theAudienceIsChosenAtItsTimeAlsoAfterASnapshot() throws {
         let (engine, rules) = (try shop(), try rules(at: time(ofDay: 15), when: "recency == 15"))
         #expect(try run(engine, rules) == [])

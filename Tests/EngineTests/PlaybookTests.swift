@@ -104,6 +104,27 @@ extension Engine {
         #expect(try engine.steps(until: 24) == ["trialSkipped renamed cap"])
     }
 
+    /// The trigger fires on day 10, and the wait of five days changes on day 12.
+    @Test(arguments: [(1, 12), (3, 13), (5, 15), (8, 18)] as [(Int64, Int64)], [Edition.third, .fourth])
+    func aChangedWaitRunsFromTheTrigger(change: (days: Int64, entryDay: Int64), edition: Edition) throws {
+        let engine = Engine(try Merging.rules(playbooks: [playbook { $0.wait = 5 * day }], edition: edition))
+        try engine.steps(until: 12)
+        let changed = playbook { $0.wait = change.days * day }
+        engine.install(try Merging.rules(playbooks: [changed], edition: edition), limits: StateLimits())
+        let entryDay = edition == .third ? 15 : change.entryDay
+        #expect(try engine.steps(until: entryDay) == [])
+        #expect(try engine.steps(until: entryDay + 1) == entry)
+    }
+
+    @Test func aWaitThatIsShortenedDuringAnOutageEndsAfterIt() throws {
+        let engine = Engine(try ruleset([playbook { $0.wait = 20 * day }]))
+        try engine.steps(until: 12)
+        engine.wallTime = start + 17 * day
+        engine.install(try ruleset([playbook()]), limits: StateLimits())
+        #expect(try engine.steps(until: 17) == [])
+        #expect(try engine.steps(until: 18) == entry)
+    }
+
     @Test func quietHoursThatChangeDuringTheWaitAreRespected() throws {
         let waiting = playbook { $0.wait = 2 * day }
         let engine = Engine(try ruleset([waiting]))

@@ -8,7 +8,7 @@ import portrait
 from business_days import DAY, to_datetime
 from events import Digits, Rejected, Skipped, read_common_fields, text
 from oracle import stamp
-from playbook import Arm, Contact, Playbook
+from playbook import HOUR, Arm, Contact, Playbook
 from portrait_oracle import PortraitEvent, PortraitOracle
 
 ENTERED, SKIPPED, FEEDBACK = (f"rfm.trial.{verb}.v1" for verb in ("entered", "skipped", "feedback"))
@@ -65,6 +65,18 @@ class PlaybookOracle(PortraitOracle):
         self.reads_feedback = given.get("campaigns", {}).get("feedback", False)
         # Why the present decision fires no trigger, or None.
         self.reason_not_to_fire = None
+        # With the wall clock, the time of rfmd's latest start. The timers of the outage fire only then.
+        self.started_at = 0
+
+    def change_wait(self, name, duration):
+        """The new wait runs from each trigger. Whoever has already waited that long enters at their next time."""
+        playbook = next(each for each in self.playbooks if each.name == name)
+        playbook.wait = duration
+        for customer_id, progress in self.progress.items():
+            if wait := progress[name].wait:
+                remaining = max(1, wait.triggered_at + duration - self.clock)
+                wait.enters_at = playbook.entry_times(customer_id, self.clock, remaining)[-1]
+                self.reached["changed wait"] += 1
 
     def read(self, line):
         outcome = super().read(line)
@@ -184,6 +196,8 @@ class PlaybookOracle(PortraitOracle):
         reason = self._reason_to_stop(playbook, wait, facts)
         if reason is None and facts.t < wait.enters_at:
             return
+        if reason is None and playbook.trigger.time and self.started_at >= wait.enters_at + HOUR:
+            reason = "ended"
         if reason is None and self._pending_time(wait, facts):
             if facts.t < wait.triggered_at + playbook.wait + PAYMENT_TERM:
                 wait.enters_at = playbook.entry_times(facts.customer.id, facts.t, DAY)[-1]

@@ -60,11 +60,13 @@ def by_id(lines: list[str]) -> dict[str, dict]:
 class EditableShop:
     """A running shop whose rules a manager may edit."""
 
-    def __init__(self, shop: Shop, **settings: object) -> None:
+    def __init__(self, shop: Shop, starts_at: int | None = None, **settings: object) -> None:
         self.shop = shop
         self.till = Till(shop, **settings, cockpit=shop.settings["cockpit"] | {"editing": True})
         # One shard has one clock, as the oracle does.
         shop.configure(partitions=1)
+        if starts_at:
+            shop.clock.set(starts_at)
         self.till.start()
         await_rules(shop)
 

@@ -103,6 +103,8 @@ package final class Engine {
     package var contactMemory: (any ContactMemory)?
     /// While this is true, customers keep waiting instead of entering playbooks. It is an input, like a slice's clock.
     package var pausesActions = false
+    /// The slice's reading of the wall clock, which shows how late a timer fires. It is nil with the event clock.
+    package var wallTime: Int64?
     var orderOutages = OrderOutages()
     var imports = ImportState()
     var undo = UndoState()

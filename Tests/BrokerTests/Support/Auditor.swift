@@ -251,6 +251,7 @@ private struct ShardAudit {
                     slice.version == version,
                     "\(location), slice \(number): unexpected rules version \(slice.version.short)")
             }
+            applier.noteWallTime(of: slice)
             let counts = apply(slice, record, records, outcomes, &audit, location)
             engine.finishSlice(advancingTo: slice.caughtUpAt)
             for handover in applier.handovers {

@@ -168,6 +168,12 @@ private struct PlaybookPass {
         {
             return end(index, .ended)
         }
+        if engine.rules.edition >= .fourth {
+            // A one-off campaign that was moved to a later time selects its customers again.
+            if let time = playbook.source.onceTime, time > state.steps[index].since { return end(index, .removed) }
+            let until = rescheduled(state.steps[index], playbook)
+            state.steps[index].until = until
+        }
         if now < state.steps[index].until { return }
         // The quiet hours may have changed during the wait.
         if engine.rules.contact.quiet?.contain(now, in: engine.rules.zone) == true {
@@ -180,6 +186,8 @@ private struct PlaybookPass {
             if reasonToSkip(playbook) == nil {
                 state.entries.addUnlessKnown(.init(playbook: playbook.source.name, time: now))
             }
+        } else if isMissed(state.steps[index], playbook) {
+            end(index, .ended)
         } else if engine.pausesActions && decision.mute != .rebuild || isHeld
             || awaitsMissingOrders(state.steps[index], playbook)
         {
@@ -194,6 +202,26 @@ private struct PlaybookPass {
         } else {
             enter(playbook, after: state.steps.remove(at: index))
         }
+    }
+
+    /// Returns the time of entry under the playbook's present `wait`, which runs from the trigger. It does not compare
+    /// two rules versions, because a wait may also come from a merged id, from an undo or from before a recount.
+    private func rescheduled(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Int64 {
+        let endOfWait = wait.since + playbook.source.wait
+        let isExtended = wait.until < endOfWait
+        guard isExtended || decision.cause == .version else { return wait.until }
+        let due = playbook.source.onceTime == nil ? entryTime(playbook, from: endOfWait) : endOfWait
+        if isExtended { return due }
+        // After an outage, new rules are installed as of its start. An action of that date might have expired.
+        let present = max(now, engine.wallTime ?? now)
+        return min(wait.until, due > present ? due : entryTime(playbook, from: present + 1))
+    }
+
+    /// Returns true if it is too late for a one-off campaign. `now` cannot show that, because it is the timer's own time.
+    private func isMissed(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
+        guard playbook.source.onceTime != nil, engine.rules.edition >= .fourth, let wallTime = engine.wallTime
+        else { return false }
+        return wallTime - wait.until >= PlaybookSource.maxOnceDelay
     }
 
     /// Returns true if the edited rules have already let the customer in while the shadow was still waiting.

@@ -64,7 +64,7 @@ package struct PlaybookSource: Sendable, Equatable {
     /// The valid values of `expires` and `window`. A window must end while its orders are still retained.
     package static let lifetimes: ClosedRange<Int64> = 60_000...365 * CivilTime.millisecondsPerDay
     package static let holdouts = 0...Assignment.buckets - 1
-    /// How long after its time a one-off campaign may reach a shard and still be sent.
+    /// How long after its time a one-off campaign may reach a shard, and how late a customer may enter it.
     package static let maxOnceDelay: Int64 = 3_600_000
 
     package init(name: String, trigger: Trigger) { (self.name, self.trigger, salt) = (name, trigger, name) }

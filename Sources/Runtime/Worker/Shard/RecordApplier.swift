@@ -108,6 +108,9 @@ package final class RecordApplier {
         decoders.reduce(engine.droppedPortraitValues) { $0 + $1.droppedPortraitValues }
     }
 
+    /// Call this before each slice's records and timers.
+    package func noteWallTime(of slice: Slice) { engine.wallTime = usesWallClock ? slice.wallTime : nil }
+
     /// Applies one Kafka record.
     package func apply(_ value: UnsafeRawBufferPointer?, _ context: RecordContext) -> Disposition {
         apply(value, context, decoders[context.input])

@@ -187,6 +187,7 @@ extension Shard {
     func begin(_ slice: Slice) {
         engine.trackProfiles(applier.version.writesProfiles && !isReplaying)
         contacts.begin(slice, engine, ledger: isReplaying ? nil : ledger)
+        applier.noteWallTime(of: slice)
         if pending.sections.last?.version != versionDigest {
             pending.sections.append((pending.effects.count, versionDigest))
         }

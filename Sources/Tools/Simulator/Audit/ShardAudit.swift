@@ -87,6 +87,7 @@ struct ShardAudit {
             } else if slice.version != version {
                 throw Violation("\(location), slice \(number): unexpected rules version \(slice.version.short)")
             }
+            applier.noteWallTime(of: slice)
             let counts = try apply(slice, record, dispositions, &expected, location)
             let recordEffects = engine.effects.count
             engine.finishSlice(advancingTo: slice.caughtUpAt)
@@ -96,6 +97,7 @@ struct ShardAudit {
                 dispositions.append(Digest(of: value))
                 expected.handovers[record.shard, default: []].append(.init(key: handover.customer, value: value))
             }
+            try checkEntryTimes(slice, location)
             try collectEvents(record, &position, &expected)
             effects.append(contentsOf: engine.effects.bytes)
             engine.effects.removeAll()
@@ -238,6 +240,24 @@ struct ShardAudit {
         }
         context.isBackfill = entry.headers.contains { $0.name == "rfm-backfill" }
         return applier.apply(entry.value, context)
+    }
+
+    /// Checks that nobody has entered a playbook before the end of its present wait, or a one-off campaign an hour late.
+    private func checkEntryTimes(_ slice: Slice, _ location: String) throws(Violation) {
+        guard applier.version.edition >= .fourth else { return }
+        var reader = ByteReader(engine.effects.bytes)
+        while reader.remaining > 0, let effect = try? reader.readEffect() {
+            guard effect.kind == .trialEntered, let trial = effect.trial,
+                let playbook = applier.version.playbooks.first(where: { $0.name.utf8.elementsEqual(effect.name) })
+            else { continue }
+            if effect.decidedAt < trial.triggeredAt + playbook.wait {
+                throw Violation("\(location): a customer entered \(playbook.name) before the end of its wait")
+            }
+            let delay = applier.version.clockMode == .wall ? slice.wallTime - effect.decidedAt : 0
+            if playbook.onceTime != nil && delay >= PlaybookSource.maxOnceDelay {
+                throw Violation("\(location): a one-off campaign was sent \(delay) ms late")
+            }
+        }
     }
 
     /// Converts the engine's effects into the expected events.

@@ -16,7 +16,7 @@ enum SimulatedPlaybooks {
     }
 
     /// Rule set 1 reorders the playbooks of rule set 0, removes one of them, drops an arm (variant) from another, and
-    /// changes the contact policy. Rule set 2 has no playbooks.
+    /// changes that one's wait and the contact policy. Rule set 2 has no playbooks.
     static func add(to version: inout Version, number: Int) {
         if number == 2 { return }
         let day = CivilTime.millisecondsPerDay
@@ -32,6 +32,7 @@ enum SimulatedPlaybooks {
         version.playbooks = [warned, moved, cart]
         if number == 1 {
             warned.arms.removeLast()
+            warned.wait = 3 * day
             version.playbooks = [cart, warned]
         }
     }
