@@ -74,7 +74,7 @@ import Testing
         func changes(_ shop: CatchUpShop) -> [String] {
             shop.subscriber.events.filter { event in
                 let time = event.split(separator: " ").dropLast().last.flatMap { Int64($0) } ?? 0
-                return time > CatchUpShop.time(day) && !event.contains(/trial|action/)
+                return time > CatchUpShop.time(day)
             }
         }
         #expect(changes(shop).sorted() == changes(untouched).sorted() && shop.subscriber.problems == [])
@@ -91,6 +91,19 @@ import Testing
                 ].sorted())
         #expect(shop.subscriber.events.allSatisfy { $0.hasSuffix(" version") })
         #expect(!news(until: 8).contains { $0.contains(/trial|action/) })
+    }
+
+    /// All five are warned on day 4, and are due to enter on day 5.
+    @Test func aWaitGoesOnUnlessTheCorrectionsEndIt() throws {
+        play(["same", "redated", "buyer", "guest", "phantom"].flatMap { orders($0, on: 0) }, until: 4.5)
+        var inputs: History = ["same", "buyer", "guest"].flatMap { orders($0, on: 0) }
+        inputs += orders("redated", on: 0.1) + orders("buyer", on: 4.2)
+        inputs += [(.leave("guest", into: "member"), 1), (.join("member"), 1.1)]
+        let skips = try recount(on: 4.5, inputs).filter { $0.contains("trial") }
+        #expect(skips == ["buyer trialSkipped win ordered"])
+        #expect(!news(until: 4.99).contains { $0.contains("actionDue") })
+        let actions = news(until: 5.1).filter { $0.contains("actionDue") }
+        #expect(actions == ["member", "redated", "same"].map { "\($0) actionDue win action" })
     }
 
     @Test func aLowerRungWaitsForAWholeGracePeriod() throws {
@@ -168,7 +181,7 @@ import Testing
         try replay(orders("a", on: 0, 0.2, 0.3))
         #expect(shop.news == [])
         let inputs = orders("a", on: 0, 0.2, 0.3) + orders("b", on: 0.1)
-        #expect(try recount(on: 0.6, inputs) == ["a rungChanged tier silver gold"])
+        #expect(try recount(on: 0.6, inputs) == ["a rungChanged tier silver gold", "a trialSkipped thank ordered"])
     }
 
     @Test func aLiveOrderDuringTheCatchUpTriggersOnlyWhatIsNews() throws {
@@ -191,6 +204,6 @@ import Testing
             shard.forEachAnnounced { lines += ["\(String(decoding: $0, as: UTF8.self)) \($1.map(\.name))"] }
             return lines
         }
-        #expect(known == [[#"b ["tier", "fresh"]"#], [#"a ["tier", "fresh"]"#]])
+        #expect(known == [[#"b ["tier", "fresh", "thank"]"#], [#"a ["tier", "fresh", "thank"]"#]])
     }
 }

@@ -109,6 +109,13 @@ class Shop(Host):
         self.await_log(WELCOME)
         self.await_readiness("daemon")
 
+    def await_catch_up(self) -> None:
+        """A backup is refused until rfmd has caught up after a restore or a recount."""
+        backup = f"backup {self.folder}/afterwards"
+        self.wait_for("the catch-up", lambda: "has not caught up" not in self.rfmd(backup, status=None))
+        # The wait also ends if the backup fails for another reason.
+        self.rfmd(backup)
+
     def await_problem(self, phrase: str) -> str:
         """Returns the first response of /readyz that fails with these words."""
         seen = [(0, "")]

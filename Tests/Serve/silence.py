@@ -171,22 +171,39 @@ def test_a_shop_that_only_imports_gets_the_win_backs_that_its_file_confirms(shop
     expect(problems(shop), [])
 
 
-def recount_during_a_hold(shop: Shop) -> None:
-    """ServeTests knows that the last step fails."""
+def stop_during_a_hold(shop: Shop) -> None:
     start_with_win_back(shop)
     unreadable = [purchase("bo", START + n) | {"amount": None} for n in range(3)]
     append(shop, [purchase("ann", START), *unreadable, click(START + 11 * DAY)])
     shop.wait_for("the warning", lambda: '"silent"' in shop.rfmd("topic read rfm.churn-warnings"))
     shop.stop()
     shop.configure(emit_from="first-start")
-    before, _ = shop.rfmd("recount --keep-orders").split("deleted:", 1)
-    expect_words(before, "actions are waiting for missing orders, and a recount drops them")
 
-    shop.launch()
-    shop.await_ready()
+
+def recount_during_a_hold(shop: Shop, option: str) -> None:
+    stop_during_a_hold(shop)
+    shop.rfmd(f"recount {option}")
+    shop.start()
+    shop.await_catch_up()
+    expect_words(shop.rfmd("status"), "wait for the missing orders")
     append(shop, [purchase("bo", START + 12 * DAY), click(START + 23 * DAY)])
     shop.wait_for("a later win-back", lambda: "bo" in dict(actions(shop)))
     assert "ann" in dict(actions(shop)), "the recount has dropped a waiting win-back"
+    assert dict(actions(shop))["ann"] > instant(START + 12 * DAY), "the win-back has not waited for the orders"
+
+
+def test_a_recount_with_the_orders_keeps_a_held_win_back(shop: Shop) -> None:
+    recount_during_a_hold(shop, "--keep-orders")
+
+
+def test_a_recount_without_the_orders_keeps_a_held_win_back(shop: Shop) -> None:
+    recount_during_a_hold(shop, "--accept-loss")
+
+
+def test_a_recount_from_scratch_warns_of_held_win_backs(shop: Shop) -> None:
+    stop_during_a_hold(shop)
+    before, _ = shop.rfmd("recount --from-scratch").split("deleted:", 1)
+    expect_words(before, "actions are waiting for missing orders, and --from-scratch drops them")
 
 
 def test_a_buyer_whose_order_is_missing_gets_no_win_back(shop: Shop) -> None:

@@ -166,10 +166,7 @@ def catch_up(story: Story) -> None:
     """The restored shard finds the undo while it catches up. Subscribers have already had all of its events."""
     published = {event["id"] for event in story.till.events()}
     story.till.start()
-    backup = f"backup {story.shop.folder}/afterwards"
-    story.shop.wait_for("the catch-up", lambda: "has not caught up" not in story.shop.rfmd(backup, status=None))
-    # The wait also ends if the backup fails for another reason.
-    story.shop.rfmd(backup)
+    story.shop.await_catch_up()
     await_rules(story.shop)
     expect(story.states("tier", "warnings"), story.wanted("tier", "warnings"))
     # The undo now precedes the orders since the backup, which therefore end some of the waits that it has restored.

@@ -54,3 +54,20 @@ def test_a_changed_wait_reaches_those_who_are_waiting(shop: Shop) -> None:
         story.crash()
         story.trade(3 * DAY, 10)
     expect_trials(story, story.oracle)
+
+
+def test_a_recount_keeps_the_waits(shop: Shop) -> None:
+    """The oracle never hears of the recount."""
+    story = Story(shop, SEED)
+    story.trade(12 * DAY, 80)
+    assert any(own.wait for progress in story.oracle.progress.values() for own in progress.values())
+    shop.kill()
+    shop.configure(emit_from="first-start")
+    shop.rfmd("recount --keep-orders")
+    story.till.start()
+    shop.await_catch_up()
+    await_rules(shop)
+    story.trade(HOUR, 1)
+    story.crash()
+    story.trade(4 * DAY, 10)
+    expect_trials(story, story.oracle)

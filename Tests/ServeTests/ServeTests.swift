@@ -40,14 +40,6 @@ import Testing
         try run("uploads.guests_in_an_import_by_root")
     }
 
-    @Test func recountWarnsOfWaitingActionsAndKeepsThem() throws {
-        try withKnownIssue("a recount forgets all waits") {
-            try run("silence.recount_during_a_hold")
-        } matching: {
-            $0.comments.contains { $0.rawValue.contains("AssertionError: the recount has dropped") }
-        }
-    }
-
     @Test func weeklyFilesKeepEveryChange() throws {
         try withKnownIssue("an import takes a refund for one that rfmd has had") {
             try run("weekly_files.a_second_credit_note_without_a_number")

@@ -85,7 +85,7 @@ package struct Recount {
         let isResumed = hasKeptFile && !choices.isFromScratch
         try client.ask(deletion.awaitEmptyGroup())
         if inputs.hasState && !hasBegun { try requireChoiceAboutImports() }
-        if !hasBegun { try warnOfHeldActions() }
+        if !hasBegun && choices.isFromScratch { try warnOfHeldActions() }
         try confirmDeletion(inputs)
         let kept = isResumed ? nil : TemporaryPath(keptPath)
         let restore = isResumed ? try planRestore() : try saveAndPlan(inputs, hasBegun: hasBegun)
@@ -113,13 +113,13 @@ package struct Recount {
                 + "or --accept-loss to delete them and import them again")
     }
 
-    /// A recount forgets all waits. While orders may be missing, these are the win-backs of the whole outage.
+    /// `--from-scratch` forgets all waits. While orders may be missing, these are the win-backs of the whole outage.
     private func warnOfHeldActions() throws {
         guard configuration.settings.contact.waitsForOrders != nil, mayHavePlaybooks,
             try IntakeTopic(name: outputs.intake, client: client).sourceWatch(configuration).areActionsHeld
         else { return }
         reporter.notice(
-            "warning: actions are waiting for missing orders, and a recount drops them, so those customers get no win-back. "
+            "warning: actions are waiting for missing orders, and --from-scratch drops them, so those customers get no win-back. "
                 + "To keep them, first start rfmd, do what 'rfmd status' says, and recount once they have gone out.\n")
     }
 
@@ -141,7 +141,7 @@ package struct Recount {
         )
         if mayHavePlaybooks {
             reporter.result(
-                "Playbooks lose their waits\(correctsSubscribers ? "" : " and open actions"). Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
+                "Playbooks \(correctsSubscribers ? "keep" : "lose") their waits and open actions. Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/consent.md).\n"
             )
         }
         if !configuration.sources.isEmpty && !choices.keepsOrders {

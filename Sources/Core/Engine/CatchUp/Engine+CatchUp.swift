@@ -124,7 +124,8 @@ extension Engine {
         let published = known.firstIndex { $0.kind == kind }.map { known.remove(at: $0) }
         // Later announcements belong to a new customer with the same id. An erased id's merges are not repeated.
         known.removeAll {
-            ($0.kind.subject != nil || $0.kind == .customerMerged) && $0.order < published?.order ?? (.max, .max)
+            let endsWithID = $0.kind.subject != nil || $0.kind == .customerMerged || $0.wait != nil
+            return endsWithID && $0.order < published?.order ?? (.max, .max)
         }
         catchUp[key] = known
         return published != nil

@@ -81,7 +81,10 @@ extension Engine {
         guard state.holds(state.key(id)), let ordinal = catchUp(id, to: nil), let now = clock else { return }
         let row = table.row(ordinal)
         let savedBlock = store.open(row)
-        if state.isRecount { reinstateAnnounced(ordinal, state) }
+        if state.isRecount {
+            reinstateAnnounced(ordinal, state)
+            reinstateWaits(ordinal)
+        }
         adoptTrials(ordinal)
         // This withdraws the adopted actions that have become pointless, and loads the rungs that rules refer to.
         decide(ordinal, row, at: now, cause: state.isRecount ? .version : .deadline, mute: .none, event: nil)

@@ -44,7 +44,7 @@ extension Engine {
         }
     }
 
-    /// Describes a customer's rungs, pending downgrades, warnings, tags and open actions.
+    /// Describes a customer's rungs, pending downgrades, warnings, tags, open actions and waits.
     private func announcements(of ordinal: Int) -> [Announcement] {
         let row = table.row(ordinal)
         let isSwept = row.pointee.version == UInt8(truncatingIfNeeded: versionNumber)
@@ -71,6 +71,7 @@ extension Engine {
             entry.decidedAt = action.since
             known.append(entry)
         }
+        for wait in playbookStates[ordinal].steps where !wait.isAction { known.append(Announcement(wait: wait)) }
         return known
     }
 

@@ -57,6 +57,7 @@ extension Engine {
         if let ordinal {
             adoptTrials(ordinal, upTo: now)
             state = MovedCustomer(ordinal, of: self)
+            state.body?.waits += keptWaits(of: ordinal)
             withDecision(ordinal, mute: mute) { features, decision in
                 // In a chain of merges, this id may itself be a survivor. Pass on the warnings that were open for the
                 // ids that were merged into it.

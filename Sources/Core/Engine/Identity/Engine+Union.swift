@@ -19,7 +19,7 @@ extension Engine {
         let orders = uniteEntries(moved, ordinal, row, &suspension)
         unitePortrait(moved.portrait, ordinal, orders: orders, mergedAt: suspension.since, now: now)
         pruneOrderValues(ordinal, row)
-        if rules.edition >= .second { uniteWaits(moved.waits, ordinal) }
+        if rules.edition >= .second { uniteWaits(keepEarlierWaits(moved.waits, for: ordinal), ordinal) }
         guard let latest = moved.playbookEntries.last else { return }
         var state = playbookStates[ordinal]
         if released.mayRelease(under: rules) { state.inheritedUntil = max(state.inheritedUntil ?? .min, latest.time) }
