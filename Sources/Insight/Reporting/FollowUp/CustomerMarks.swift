@@ -1,4 +1,8 @@
 // Decides from one customer's stored marks whether their follow-up is open, done or put off.
+//
+// A mark records a call, or puts a follow-up off until a later day. It names the reason for which the customer was
+// listed, such as the warning `overdue`, and the episode, which tells one occurrence of that reason from the next.
+// `applying` decides for the default follow-up list, and `settle` for the call lists.
 import Analysis
 import Engine
 import History
@@ -46,42 +50,95 @@ package struct CustomerMarks {
     }
 
     /// Whether a user has put off a follow-up since the customer's last order.
-    var hasCallBack: Bool { all.contains { $0.mark.putOffUntil != nil && $0.mark.at >= lastOrder } }
+    var hasCallBack: Bool { all.contains { $0.mark.putOffUntil != nil && !hasOrdered(after: $0.mark) } }
 
-    /// Returns the marks that apply to an occurrence of a reason, oldest first. The last one decides the status.
+    private func hasOrdered(after mark: FollowUpMark) -> Bool { mark.at < lastOrder }
+
+    private func isResting(after mark: FollowUpMark, at now: Int64) -> Bool {
+        now - mark.at < CustomerMarks.restAfterCall
+    }
+
+    // MARK: The default list
+
+    /// Returns the marks that apply to an episode of a reason, oldest first. The last one decides the status.
+    ///
+    /// The first row that describes a mark says whether it applies:
+    ///
+    /// | the mark                              | applies       | example                                           |
+    /// |---------------------------------------|---------------|---------------------------------------------------|
+    /// | has this reason and episode           | yes           | Ann was called about the warning that is open.    |
+    /// | was followed by an order              | no            | She ordered after the call, and is overdue again. |
+    /// | puts the follow-up off                | if it is last | A new warning does not move Friday's call-back.   |
+    /// | has this reason, under a former id    | yes           | A merge has given her warning a new episode.      |
+    /// | was followed only by more silence     | yes           | Her warning has ended, but she is past her gap.   |
+    /// | has a mild reason, such as `past-gap` | for 14 days   | A warning follows three days after the call.      |
+    /// | is any other                          | no            | One warning was handled, and a worse one follows. |
     func applying(to reason: FollowUpReason, named name: String, episode: Int64, now: Int64) -> [Stored] {
         all.filter { id, mark in
             if mark.reason == name && mark.episode == episode { return true }
-            if mark.at < lastOrder { return false }
-            // Putting off holds whatever the reason becomes, until a later mark settles it.
+            if hasOrdered(after: mark) { return false }
             if mark.putOffUntil != nil { return mark == all.last?.mark }
-            // A merge can change the episode.
             if mark.reason == name && id != currentID { return true }
-            // Continued silence is no new reason, except for a customer who was called before they were late.
-            let wasEarly = [FollowUpReason.nearTopName, FollowUpReason.routineName].contains(mark.reason)
-            if reason == .callBack || reason == .routine || reason == .pastGap && !wasEarly { return true }
-            return FollowUpReason.isMild(mark.reason) && now - mark.at < CustomerMarks.restAfterCall
+            if isOnlyMoreSilence(reason, after: mark) { return true }
+            if FollowUpReason.isMild(mark.reason) { return isResting(after: mark, at: now) }
+            return false
         }
     }
 
-    /// Sets the status that an entry has on a call list. Unlike on the default list, an unanswered call is tried again,
-    /// and every other call earns a rest, even if the customer then orders.
+    /// Returns true if `reason` says nothing that the caller did not know.
+    private func isOnlyMoreSilence(_ reason: FollowUpReason, after mark: FollowUpMark) -> Bool {
+        switch reason {
+        case .callBack, .routine: return true
+        case .falling, .warning, .nearTop: return false
+        case .pastGap:
+            // These two calls are made before the customer is late, so being late is news after them.
+            return mark.reason != FollowUpReason.nearTopName && mark.reason != FollowUpReason.routineName
+        }
+    }
+
+    // MARK: The call lists
+
+    /// Sets the status that an open entry has on a call list. Unlike on the default list, an unanswered call is tried
+    /// again, and every other call earns a rest, even if the customer then orders.
+    ///
+    /// The latest mark decides, for as long as it counts. After that, the entry stays open.
+    ///
+    /// | the latest mark                      | the entry is           | the mark counts                        |
+    /// |--------------------------------------|------------------------|----------------------------------------|
+    /// | puts the follow-up off               | put off until that day | until an order                         |
+    /// | is a first or second unanswered call | put off for two days   | until an order, for at most 14 days    |
+    /// | is any other call                    | done                   | for 14 days, or while any mark applies |
+    ///
+    /// For example, Ann does not answer on Monday, so she is back at the top of her list on Wednesday. If she answers
+    /// neither then nor on Friday, she is done. Had she ordered on Tuesday, Monday's call would no longer count.
     func settle(_ entry: inout FollowUpEntry, named name: String, on today: Int64, in zone: ZoneTable) {
         guard let last = all.last else { return }
         // A rest ends at midnight, so that nobody joins the list during the day.
         let now = zone.end(of: today)
-        let isRecent = now - last.mark.at < CustomerMarks.restAfterCall
-        // An order begins a new round of tries.
-        let tries = all.reversed().prefix {
-            $0.mark.outcome == .noAnswer && ($0.mark.at >= lastOrder || last.mark.at < lastOrder)
-        }.count
-        let retry = tries % CustomerMarks.maxTries == 0 ? nil : zone.day(of: last.mark.at) + CustomerMarks.retryDays
-        if let day = last.mark.putOffUntil ?? retry {
-            // An order cancels a call-back. An old unanswered call no longer puts the customer first.
-            guard last.mark.at >= lastOrder, isRecent || last.mark.putOffUntil != nil else { return }
-            (entry.marks, entry.callBackDay, entry.status) = ([last], day, day > today ? .putOff : .open)
-        } else if isRecent || !applying(to: entry.reason, named: name, episode: entry.episode, now: now).isEmpty {
-            (entry.marks, entry.status) = ([last], .done)
+        let isRecent = isResting(after: last.mark, at: now)
+        func callBack(on day: Int64) {
+            entry.marks = [last]
+            entry.callBackDay = day
+            entry.status = day > today ? .putOff : .open
         }
+
+        if let day = last.mark.putOffUntil {
+            if !hasOrdered(after: last.mark) { callBack(on: day) }
+        } else if needsAnotherTry(after: last.mark) {
+            let day = zone.day(of: last.mark.at) + CustomerMarks.retryDays
+            if !hasOrdered(after: last.mark) && isRecent { callBack(on: day) }
+        } else if isRecent || !applying(to: entry.reason, named: name, episode: entry.episode, now: now).isEmpty {
+            entry.marks = [last]
+            entry.status = .done
+        }
+    }
+
+    /// Returns true if the latest mark is an unanswered call that does not complete a round of `maxTries`. The
+    /// customer's last order begins a new round, so only the calls on the same side of it count together.
+    private func needsAnotherTry(after last: FollowUpMark) -> Bool {
+        let tries = all.reversed().prefix {
+            $0.mark.outcome == .noAnswer && hasOrdered(after: $0.mark) == hasOrdered(after: last)
+        }.count
+        return !tries.isMultiple(of: CustomerMarks.maxTries)
     }
 }
