@@ -1,5 +1,27 @@
-// Chooses what `rfmd restore` restores. That is the backup alone as long as Kafka can supply what followed it, and
-// otherwise the backup together with the newer snapshots on this machine.
+// Chooses what `rfmd restore` restores: a backup, called the *base*, and perhaps newer snapshots from this machine.
+//
+// The base is enough if the inputs still hold all that followed it, because rfmd then reads those records again.
+// Snapshots *continue* a backup if no restore, recount or rebuild lies between the two.
+//
+// | arguments              | the base                             | the snapshots that are added                       |
+// |------------------------|--------------------------------------|----------------------------------------------------|
+// | none                   | the newest intact backup             | if inputs are lost, the newest                     |
+// | `FILE`                 | that file                            | if inputs are lost, the newest that continue it    |
+// | `--exact`              | the newest intact backup             | none                                               |
+// | `FILE --exact`         | that file                            | none                                               |
+// | `--snapshots DIR`      | the newest backup that they continue | those in DIR                                       |
+// | `FILE --snapshots DIR` | that file                            | those in DIR                                       |
+//
+// Three rules apply to every row:
+// - If there are snapshots to add but no backup, the base is what rfmd's topics still hold, called the *remains*. If
+//   they hold nothing, the snapshots are restored alone.
+// - If snapshots are added or rfmd's topics are lost, the erasures, edits and fits come from the copy of those topics
+//   that the daemon keeps beside its snapshots.
+// - Nothing is added to the backup of another group.
+//
+// For example, the last backup is from 03:00 and the snapshots are from 14:00. If only the journal is lost,
+// `rfmd restore` takes the backup, and rfmd reads the orders since 03:00 again. If the whole log is lost, it takes the
+// customers from the snapshots. With `--exact` it then returns to 03:00, but a person who was erased at noon stays erased.
 import Backup
 import Config
 import Folders
@@ -18,7 +40,7 @@ package final class RestoreSource {
     package typealias Planner = (@escaping Opener) throws -> Restore
 
     package enum Snapshots: Equatable {
-        /// Whichever are newest, if Kafka makes them necessary.
+        /// Whichever are newest, if inputs are lost.
         case newest
         case ignored
         case inFolder(String)
@@ -63,51 +85,64 @@ package final class RestoreSource {
 
     /// Returns the restore of `file`, or of the newest state if that is nil. Returns nil if there is no state.
     ///
-    /// Only the plan of the backup alone shows whether Kafka can supply what followed it. If the disk has to help,
-    /// `plan` is called a second time, for the composed backup, and that result counts.
+    /// Only the plan of the base alone shows whether inputs are lost. If anything is added to the base, `plan` is called
+    /// a second time, and that result counts.
     package func restore(_ file: Opener?, plan: Planner) throws -> Restore? {
-        let chosen =
-            switch choice {
-            case .newest: try restoreNewest(file, plan)
-            case .ignored: try (file ?? newestBackup()).map { try add(nil, to: $0, plan($0), plan) }
-            case .inFolder(let path): try restore(folder: path, file, plan)
-            }
-        if let chosen, let undone = BackupFolder(configuration.settings).recountUndone(by: chosen.plan.backup) {
+        guard let chosen = try choose(file, plan) else { return nil }
+        if let undone = BackupFolder(configuration.settings).recountUndone(by: chosen.plan.backup) {
             choices.append("UNDO \(undone).")
         }
         return chosen
     }
 
-    private func restoreNewest(_ file: Opener?, _ plan: Planner) throws -> Restore? {
-        let sets = folders.all
-        guard let base = try file ?? newestBackup() ?? sets.first.flatMap(remains) else {
-            return try sets.first.flatMap { try compose(nil, $0) }.map(plan)
+    private func choose(_ file: Opener?, _ plan: Planner) throws -> Restore? {
+        let candidates = try candidateSnapshots()
+        guard let base = try file ?? findBase(for: candidates.first) else {
+            return try candidates.first.flatMap { try compose(nil, $0) }.map(plan)
         }
         let plain = try plan(base)
-        let backup = plain.plan.backup
-        guard lacksInputs(plain.plan) else { return try add(nil, to: base, plain, plan) }
-        // A file that the operator names may be of another shop than this machine's snapshots, so they must continue
-        // its state.
-        let found = file == nil ? sets.first : sets.first { $0.snapshots.continues(backup) }
-        if let newest = sets.first, newest.folders != found?.folders, newest.newest.time > backup.time {
+        let added = snapshotsToAdd(to: plain.plan, isNamedFile: file != nil, among: candidates)
+        let restore = try add(added, to: base, plain, plan)
+        // It is no error if the snapshots add nothing to a backup that they continue, which may be just as new.
+        if case .inFolder(let folder) = choice, !usesSnapshots, added?.snapshots.continues(plain.plan.backup) != true {
+            throw TextFailure(text: "no snapshot in \(folder) is usable and newer than the backup")
+        }
+        return restore
+    }
+
+    /// Returns the sets of snapshots that the arguments allow, newest first.
+    private func candidateSnapshots() throws -> [SnapshotFolders.Found] {
+        switch choice {
+        case .newest: return folders.all
+        case .ignored: return []
+        case .inFolder(let folder):
+            // A repeated restore must find the snapshot folder's files where the first one has moved them.
+            if resolvedPath(folder) == resolvedPath(folders.path), let moved = folders.newest { return [moved] }
+            return [try folders.require(in: folder)]
+        }
+    }
+
+    /// Decides the table's second column if no file is named. `found` is the newest of the candidates.
+    private func findBase(for found: SnapshotFolders.Found?) throws -> Opener? {
+        guard let found else { return newestBackup() }
+        let backup = choice == .newest ? newestBackup() : newestBackup(where: found.snapshots.continues)
+        return try backup ?? remains(of: found)
+    }
+
+    /// Decides the table's third column. `plan` is that of the base alone.
+    private func snapshotsToAdd(to plan: RestorePlan, isNamedFile: Bool, among candidates: [SnapshotFolders.Found])
+        -> SnapshotFolders.Found?
+    {
+        if case .inFolder = choice { return candidates.first }
+        guard lacksInputs(plan), let newest = candidates.first else { return nil }
+        guard isNamedFile else { return newest }
+        // A named file may be of another shop than this machine's snapshots.
+        let continuing = candidates.first { $0.snapshots.continues(plan.backup) }
+        if newest.folders != continuing?.folders && newest.newest.time > plan.backup.time {
             let folder = ShellText.word(newest.folders[0])
             choices.append("NOT use newer snapshots, which are of another state. '--snapshots \(folder)' uses them.")
         }
-        return try add(found, to: base, plain, plan)
-    }
-
-    private func restore(folder: String, _ file: Opener?, _ plan: Planner) throws -> Restore? {
-        // A repeated restore must find the snapshot folder's files where the first one has moved them.
-        let moved = resolvedPath(folder) == resolvedPath(folders.path) ? folders.newest : nil
-        let found = try moved ?? folders.require(in: folder)
-        guard let base = try file ?? newestBackup(where: found.snapshots.continues) ?? remains(of: found) else {
-            return try compose(nil, found).map(plan)
-        }
-        let plain = try plan(base)
-        let restore = try add(found, to: base, plain, plan)
-        // It is no error if the snapshots add nothing to a backup of the same state, which may be just as new.
-        if usesSnapshots || found.snapshots.continues(plain.plan.backup) { return restore }
-        throw TextFailure(text: "no snapshot in \(folder) is usable and newer than the backup")
+        return continuing
     }
 
     /// Returns true if the inputs cannot supply all that followed the backup. What `--from` skips on purpose counts
