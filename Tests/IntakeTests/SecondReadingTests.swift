@@ -177,6 +177,19 @@ private struct Input {
         #expect(try read(inputs) == (first == "a" ? [] : ["b 1", "b gone"]))
     }
 
+    /// The request for `cookie` also names `b`, whose new order is dated before it. It is rejected, because `cookie` is an
+    /// alias. The second reading no longer sees that alias, as its survivor has been erased since.
+    @Test(arguments: [[], ["shop"]]) func aRejectedRequestMovesNoCutoff(kept: [String]) throws {
+        var link = Input("purchase", "a", at: 2)
+        link.json = link.json.dropLast() + #","also":["cookie"]}"#
+        var rejected = Input("erase", "cookie", at: 5)
+        rejected.json = rejected.json.dropLast() + #","also":["b"]}"#
+        let inputs = [Input("erase", "b", at: 1), link, rejected, Input("erase", "a", at: 6)]
+        #expect(try read(inputs).last == "erases_alias")
+        erased.keepOffsets(in: kept)
+        #expect(try read(inputs + [Input("purchase", "b", at: 8, placed: 3)]) == ["b 8"])
+    }
+
     @Test func aCopyOfARejectedRequestIsRejected() throws {
         var request = Input("erase", "b", at: 2)
         #expect(try read([Input("erase", "a", at: 1), request], perHour: 1) == ["a erase", "limit_erasures"])

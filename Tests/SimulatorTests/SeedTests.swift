@@ -67,8 +67,9 @@ import Testing
     }
 
     /// In the first seed, a merge brings a playbook entry from before the survivor's erasure. In the second, a ladder
-    /// that the restore's rules lacked returns during the catch-up.
-    @Test(arguments: [710_004_963, 710_000_141] as [UInt64]) func rareSeedsStillPass(seed: UInt64) {
+    /// that the restore's rules lacked returns during the catch-up. In the third, a rejected erasure is read again.
+    @Test(arguments: [710_004_963, 710_000_141, 970_026_565] as [UInt64])
+    func rareSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
@@ -80,15 +81,6 @@ import Testing
     func aKeptLinkChangesNothingElse(seed: UInt64) {
         let outcome = Simulation.run(seed)
         withKnownIssue("the erased list does not note the links that it has dropped") {
-            #expect(outcome.passed, "\(outcome.violations)")
-        }
-    }
-
-    /// An id is named by two erasures, and an order that was placed between them arrives after both. After a move, rfmd
-    /// drops that order, and the model keeps it. It is not known which of the two is wrong.
-    @Test func aLateOrderFromBetweenTwoErasuresAgreesWithTheModel() {
-        let outcome = Simulation.run(970_026_565)
-        withKnownIssue("rfmd and the model disagree on whether the second erasure covers the order") {
             #expect(outcome.passed, "\(outcome.violations)")
         }
     }

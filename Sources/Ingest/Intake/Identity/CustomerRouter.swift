@@ -395,6 +395,8 @@ package final class CustomerRouter {
         let isRepeated = survivors.allSatisfy { id in
             erased[id].map { $0.returnedAt == nil || cutoff <= $0.cutoff || precedes($0) } == true
         }
+        // A request that was rejected must not move a cutoff. It gets no second dead letter, as its ids are erased by now.
+        if isRepeated, let request, erased.declined[request] != nil { return }
         if !isRepeated { try countErasure(request, at: now) }
         erase(survivors, cutoff: cutoff, time: event.time, now: now, emit)
     }
