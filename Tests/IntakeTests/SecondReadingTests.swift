@@ -110,11 +110,7 @@ private struct Input {
         _ = try read(inputs)
         erased.keepOffsets(in: kept)
         let again = try read(inputs + [Input("erase", "a", at: 9), Input("order", "a", at: 7, placed: 1)])
-        withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure") {
-            #expect(again.filter { $0.hasPrefix("b ") } == ["b 1"])
-        } when: {
-            kept.isEmpty
-        }
+        #expect(again.filter { $0.hasPrefix("b ") } == ["b 1"])
     }
 
     /// The restore has found neither id, because the events that named them are lost.

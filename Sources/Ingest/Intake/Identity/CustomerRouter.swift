@@ -332,7 +332,9 @@ package final class CustomerRouter {
     func precedes(_ erasure: ErasedList.Erasure) -> Bool {
         guard let (topic, partition, offset, timestamp) = position else { return false }
         guard let offsets = erasure.offsets[topic] else {
+            // A repeated request moves the cutoff, but not what had been read when the person was erased.
             return timestamp > CivilTime.millisecondsPerDay && timestamp < erasure.cutoff
+                && timestamp <= erasure.latestRead ?? .max
         }
         // A topic that was recreated uses its offsets again, but with later timestamps.
         return offset < offsets.dropFirst(partition).first ?? 0
@@ -454,7 +456,7 @@ package final class CustomerRouter {
                 record.announcesUnknown = earlier == nil || earlier?.returnedAt != nil
                 let new = ErasedList.Erasure(
                     cutoff: cutoff, erasedAt: now, count: (earlier?.count ?? 0) + 1, offsets: offsets,
-                    latestRead: latestRead)
+                    latestRead: latestRead.map { max($0, cutoff) })
                 var erasure = record.announcesUnknown ? new : earlier ?? new
                 erasure.cutoff = max(cutoff, earlier?.cutoff ?? .min)
                 if erasure != earlier { changes.erasedRecords += erased.set(erasure, for: id) }
