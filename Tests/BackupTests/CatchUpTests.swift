@@ -238,16 +238,15 @@ import Testing
         try shop.restore(on: 3)
         readInputs()
         shop.run(.erase("ann"), on: 2)
+        try shop.load(shop.snapshot())
         shop.endCatchUp(on: 3)
-        withKnownIssue("a restore counts the published erasures, and takes the repeat for the new one") {
-            #expect(shop.news.contains("ann customerErased"))
-        } when: {
-            isRepeated
-        }
+        #expect(shop.news.count { $0 == "ann customerErased" } == 1 && shop.subscriber.view["ann"] == nil)
     }
 
-    /// Here that shard has announced Ann again, and has not reached her erasure before the restore.
-    @Test func anErasureIsRepeatedIfSubscribersHaveHeardOfTheCustomerAgain() throws {
+    /// Here that shard has announced Ann again, and has not reached her erasure before the restore. If the erased
+    /// list has survived, the restore knows of the erasure, and the intake drops her records.
+    @Test(arguments: [false, true])
+    func anErasureIsRepeatedIfSubscribersHaveHeardOfTheCustomerAgain(hasErasedList: Bool) throws {
         let shop = try CatchUpShop()
         shop.backUp()
         let empty = shop.snapshot()
@@ -256,12 +255,25 @@ import Testing
         try shop.load(empty)
         shop.run(.order("ann"), on: 0)
         try shop.restore(on: 2)
-        shop.run(.order("ann"), on: 0)
+        if hasErasedList {
+            Array("ann".utf8).withUnsafeBytes(shop.engine.noteErased)
+        } else {
+            shop.run(.order("ann"), on: 0)
+        }
         shop.run(.erase("ann"), on: 1)
         shop.endCatchUp(on: 2)
-        withKnownIssue("a restore takes the events after a published erasure for those of a new customer") {
-            #expect(shop.news.contains("ann customerErased"))
-        }
+        #expect(shop.news.count { $0 == "ann customerErased" } == 1 && shop.subscriber.view["ann"] == nil)
+    }
+
+    @Test func aReturnedCustomerWhoseOrderIsLostIsNotErasedAgain() throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        shop.run(.erase("ann"), on: 0)
+        shop.run(.order("ann"), on: 1)
+        try shop.restore(on: 2)
+        shop.run(.erase("ann"), on: 0)
+        shop.endCatchUp(on: 2)
+        #expect(shop.news == [])
     }
 
     @Test func aSnapshotHoldsNoErasedIDAndNeedsAllItsChunks() throws {

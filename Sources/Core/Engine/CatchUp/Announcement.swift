@@ -59,6 +59,9 @@ extension [Announcement] {
     /// The first published merge or erasure of the id that the engine has not repeated yet.
     var departure: Announcement? { first(where: \.kind.isMergeOrErasure) }
 
+    /// True if subscribers have heard of a rung, a warning, a downgrade or a tag since the id's last merge or erasure.
+    var describesCustomer: Bool { contains { $0.kind.subject != nil && !$0.isAbsent } }
+
     func index(of subject: EffectKind, _ name: String) -> Int? {
         firstIndex { $0.kind.subject == subject && $0.name == name }
     }

@@ -33,6 +33,9 @@ final class CatchUp {
     /// The published ids that are not in the backup, if inputs may be lost.
     var newcomers: Set<[UInt8]> = []
     var sortedNewcomers: [[UInt8]] { newcomers.sorted { $0.lexicographicallyPrecedes($1) } }
+    /// The erased ids of which subscribers still hold a state (see `Engine.noteErased`).
+    var lingering: Set<[UInt8]> = []
+    var sortedLingering: [[UInt8]] { lingering.sorted { $0.lexicographicallyPrecedes($1) } }
     /// The ids to reconcile at the end of this slice, because the cursor may have passed them.
     var latecomers: [[UInt8]] = []
     /// The time of the merge, while its survivor resumes.
@@ -95,6 +98,7 @@ final class CatchUp {
         var flags = UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0) | (announcesEarlyMerges ? 4 : 0)
         if importWait != nil { flags |= 8 }
         if importWait?.hasBegun == true { flags |= 16 }
+        if !lingering.isEmpty { flags |= 32 }
         buffer.append(flags)
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
         buffer.append(UInt32(playbookStarts.count))
@@ -108,6 +112,8 @@ final class CatchUp {
             buffer.append(importWait.until)
             buffer.append(importWait.missingOrders)
         }
+        if !lingering.isEmpty { buffer.append(UInt32(lingering.count)) }
+        for id in sortedLingering { buffer.appendShortText(id) }
     }
 
     convenience init(header reader: inout ByteReader) throws(ByteReader.CorruptDataError) {
@@ -127,9 +133,12 @@ final class CatchUp {
                 until: try reader.read(Int64.self), missingOrders: try reader.read(Int64.self),
                 hasBegun: flags & 16 != 0)
         }
+        if flags & 32 != 0 {
+            for _ in 0..<(try reader.read(UInt32.self)) { lingering.insert(try reader.readShortText()) }
+        }
         let maxFlags: UInt8 = importWait == nil ? 7 : 31
         let isCountValid = (0..<1 << 48).contains(importWait?.missingOrders ?? 0)
-        guard flags <= maxFlags, isCountValid, position >= -1, publishedUpTo <= Limits.latestTime else {
+        guard flags & ~32 <= maxFlags, isCountValid, position >= -1, publishedUpTo <= Limits.latestTime else {
             throw .init(offset: reader.offset)
         }
     }

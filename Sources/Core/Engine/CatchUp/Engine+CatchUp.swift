@@ -131,6 +131,28 @@ extension Engine {
         return published != nil
     }
 
+    /// Notes that an id is erased. Call this after the last `addAnnouncements`.
+    ///
+    /// Events that follow a published erasure usually belong to a new customer with the same id. But a shard that has lost
+    /// its state announces the past again, such as the tier of Ann, who was erased yesterday. Only the end of the gap shows
+    /// which it was: if Ann is no customer then, her erasure is announced once more.
+    package func noteErased(_ id: UnsafeRawBufferPointer) {
+        guard let catchUp, !catchUp.isRecount, catchUp[catchUp.key(id)].describesCustomer else { return }
+        catchUp.lingering.insert(Array(id))
+    }
+
+    /// Announces the erasure of the noted ids that have not returned.
+    func announceLingeringErasures(_ state: CatchUp) {
+        for id in state.sortedLingering where suspensions[id] == nil {
+            id.withUnsafeBytes { id in
+                guard !hasCustomer(id), state[state.key(id)].describesCustomer else { return }
+                state.records[state.key(id)] = nil
+                emitDeparture(.customerErased, of: id, at: clock ?? state.restoredAt)
+            }
+        }
+        state.lingering = []
+    }
+
     /// Ends the waits and actions of a held customer as the published events did. `includesUnmatched` also adopts the
     /// entries for which there is no wait, as is necessary before the customer is released or removed.
     @inline(never)

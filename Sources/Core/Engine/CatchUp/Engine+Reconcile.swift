@@ -22,6 +22,7 @@ extension Engine {
             guard state.newcomers.isEmpty else { return }
             for id in suspensions.keys { state[id.withUnsafeBytes(state.key)] += [] }
         }
+        announceLingeringErasures(state)
         // The cursor runs downwards, because a removal moves the last customer to a lower ordinal.
         let end = min(state.cursor ?? .max, table.count)
         let start = max(0, end - Limits.deadlinesPerSlice)
@@ -46,6 +47,8 @@ extension Engine {
     func recreateBeforeMerge(_ id: UnsafeRawBufferPointer) {
         recreateIfLost(id)
         guard let catchUp, catchUp.announcesEarlyMerges, case let key = catchUp.key(id) else { return }
+        // An erased id is merged only after it has returned.
+        catchUp.lingering.remove(Array(id))
         // If subscribers have heard of the id since its published merge, a later state has undone that merge.
         if let last = catchUp[key].last(where: \.kind.isMergeOrErasure), last.kind == .customerMerged,
             catchUp[key].contains(where: { $0.kind.subject != nil && $0.order > last.order })

@@ -30,6 +30,8 @@ extension Engine {
         if let clock { contactMemory?.note(ContactHistory(erasedAt: clock), for: id) }
         guard ordinal != nil || announcedAt != nil, mute != .rebuild, let now = clock ?? announcedAt else { return }
         emitDeparture(.customerErased, of: id, at: now)
+        // Without a customer, this may be a restore's record for an id that has since returned with a lost order.
+        if ordinal != nil && rules.edition >= .fourth { noteErased(id) }
     }
 
     /// Removes a customer who is being merged into `survivor`, and returns their state for `join`. The result is empty
@@ -264,7 +266,7 @@ extension Engine {
 
     /// Emits the event that reports an id as erased or merged. `rungs` holds the id's last segments, each as the name
     /// of the segmentation followed by the name of the segment.
-    private func emitDeparture(
+    func emitDeparture(
         _ kind: EffectKind, of id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer? = nil,
         rungs: [UInt8] = [], at now: Int64
     ) {

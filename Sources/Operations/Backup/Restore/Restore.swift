@@ -355,6 +355,8 @@ package final class Restore {
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
         let lacksInputs = plan.mayLackInputs
+        let stillErased = announcedByLaterState.filter { id in erased[exactly: id].map { $0.returnedAt == nil } ?? false
+        }
         return { [self] shard, engine in
             engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
@@ -372,6 +374,7 @@ package final class Restore {
             // Every shard gets all entries, and ignores those of other shards' ids. rfmd cannot sort them by shard,
             // because the producers of a direct input may use any partitioner.
             for entry in recordedEntries { try entry.announce(to: engine) }
+            for id in stillErased { id.withUnsafeBytes(engine.noteErased) }
             engine.forgetLadders(otherThan: options.ladders)
             engine.dateTriggers { try? lasting.version(named: $0)?.ruleset() }
         }
