@@ -19,6 +19,8 @@ final class RestoreDrill {
     private var atBackup = (time: Int64.max, imports: 0, isRebuilt: false)
     private var former: SimulatedCluster?
     private var hasLostOutputs = false
+    /// Unlike `hasLostOutputs`, this outlasts a new backup.
+    private var hasEverDeletedEvents = false
     /// The index in `restores` at which the attempts of the recount begin.
     private var firstRecount = Int.max
     /// Whether the snapshots survive a lost cluster, and whether the day ends with a recount.
@@ -225,7 +227,7 @@ final class RestoreDrill {
             cluster.number += 1
             world.ownTopics.map(\.name).forEach(cluster.delete)
         }
-        if disaster == .outputs { hasLostOutputs = true }
+        if disaster == .outputs { (hasLostOutputs, hasEverDeletedEvents) = (true, true) }
         if world.options.topics == [topics.events] && random.one(in: 2) {
             // A restore refuses to overfill fewer shards.
             let least = world.options.hasLimits ? world.options.shards : cluster.topics[topics.warnings] ?? 1
@@ -250,7 +252,11 @@ final class RestoreDrill {
             var attempt = RestoreAttempt(
                 world, isBlind: !plan.unreadable.isEmpty,
                 isLossy: isUnnoticeable || mayLose && !(plan.losses + plan.doubts).isEmpty)
-            if attempt.isBlind && !hasLostOutputs || !plan.losses.isEmpty && !mayLose && !world.options.variesInputs {
+            // If the backup has no position in a topic, nothing shows whether its events were deleted before the backup.
+            let hasCause =
+                hasLostOutputs
+                || plan.unreadable.allSatisfy { plan.backup.outputs[$0] == nil && hasEverDeletedEvents }
+            if !hasCause || !plan.losses.isEmpty && !mayLose && !world.options.variesInputs {
                 world.report("the restore reports a loss that did not happen: \(plan.losses + plan.unreadable)")
             }
             if plan.lacksPlaybookEntries && plan.cannotRead("versions") { attempt.losesEntriesSince = atBackup.time }
