@@ -148,13 +148,14 @@ private final class TrimmedCluster: RestoreCluster, LogReader {
         #expect(plan.doubts.contains { $0.contains("had not read") } == (start > 0))
     }
 
-    /// Tags were configured only after the backup. Their topic has since deleted its first five events. Timestamps cannot
-    /// tell that from a topic whose events expired long before the backup. The simulator's seed 960000140 meets this.
-    @Test func expiredEventsOfAnAddedOutputAreReported() throws {
-        let plan = try InputCluster([[600]], start: 5).plan(knowsInput: false, isAddedOutput: true)
-        withKnownIssue("a backup has no position in a topic that its configuration does not use") {
-            #expect(plan.unreadable == ["shop"])
-        }
+    /// Tags were configured only after the backup of second 500. Their topic is complete if it has deleted nothing, or
+    /// still has an event from before the backup.
+    @Test(arguments: [0, 5] as [Int64], [400, 600] as [Int64])
+    func expiredEventsOfAnAddedOutputAreReported(start: Int64, oldest: Int64) throws {
+        let plan = try InputCluster([[oldest]], start: start).plan(knowsInput: false, isAddedOutput: true)
+        let isLost = start > 0 && oldest > 500
+        #expect(plan.unreadable == (isLost ? ["shop"] : []))
+        #expect(plan.cannotRead("tags") == isLost)
     }
 
     @Test func resumingByTimeAllowsForSlowClocksAndUnreadPartitions() throws {

@@ -38,8 +38,12 @@ package struct RestorePlan {
     package private(set) var notes: [String] = []
     /// rfmd's own topics whose gap cannot be read.
     package private(set) var unreadable: [String] = []
+    /// The keys of those among them that the backup's configuration did not use.
+    private var unreadableAdditions: Set<String> = []
     /// Whether the gap of the topic with this key in `outputs.topics` cannot be read.
-    package func cannotRead(_ key: String) -> Bool { backup.topics[key].map(unreadable.contains) ?? false }
+    package func cannotRead(_ key: String) -> Bool {
+        unreadableAdditions.contains(key) || backup.topics[key].map(unreadable.contains) ?? false
+    }
     /// Whether the outputs no longer show everybody who has entered a playbook in the gap.
     package var lacksPlaybookEntries: Bool { cannotRead("trials") }
     /// The time after which the backup may lack a decision. With the event clock, decisions are dated by their events.
@@ -73,6 +77,8 @@ package struct RestorePlan {
         if !options.isRecount {
             try findOmissions(in: origin)
             try findGap(in: origin)
+            try checkAddedOutputs(options.topics, in: cluster)
+            if let former = options.former { try checkAddedOutputs(former.topics, in: origin) }
             // If the journal cannot be read, the restore goes ahead, but does not assume that rfmd stayed stopped.
             hasStayedStopped = backup.servicesWereStopped && (try? journalEndsWithBackup(in: origin)) == true
         }
@@ -153,6 +159,18 @@ package struct RestorePlan {
             try lacksGap(requests, continuedIn: options.topics.requests)
         else { return }
         doubts.append("requests since \(backup.timeText): repeat any 'rfmd merge', 'erase' or 'import --send'")
+    }
+
+    /// Notes the event topics that the backup did not use, and that may have deleted events of the gap. The backup has
+    /// no position in them, so only an event from before it shows that none is missing.
+    private mutating func checkAddedOutputs(_ topics: OutputTopics, in cluster: any RestoreCluster) throws {
+        for (key, topic) in topics.eventOutputs(ladders: options.ladders, using: options.optionalOutputs) {
+            guard backup.outputs[topic] == nil, try !cluster.expired(in: topic, since: backup.time).isEmpty else {
+                continue
+            }
+            unreadableAdditions.insert(key)
+            if !unreadable.contains(topic) { unreadable.append(topic) }
+        }
     }
 
     /// Returns true if no shard has committed a batch since the backup.
