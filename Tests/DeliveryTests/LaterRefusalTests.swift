@@ -56,16 +56,31 @@ extension SenderSimulation {
         }
     }
 
-    /// The restored queue may hold the message of someone who was erased after the backup.
+    /// The restored queue may hold the message of someone who was erased after the backup. Message 0 is from the backup,
+    /// and message 1 is new.
     @Test func aMessageThatWasQueuedBeforeARestoreWaitsForTheErasures() throws {
         let simulation = try SenderSimulation(kind: .webhook)
+        var erasures = KnownErasures(ErasurePolicy(within: 30 * CivilTime.millisecondsPerDay))
+        simulation.erasures = { [unowned simulation] in
+            erasures.readAt = simulation.now
+            return erasures
+        }
+        try simulation.add(0..<1, customers: 2)
+        try simulation.queue.noteRestore(deduplicates: true, now: simulation.now)
         let known = try simulation.watchRefusals()
-        try simulation.add(0..<1, customers: 1)
         var pause = ActionPause(group: "")
         let begun = pause.beginAfterRestore()
         VersionsRecord(key: begun.key, value: begun.value, group: "").map(known.load)
         try simulation.runReadingRefusals(seconds: 4)
-        withKnownIssue("a restore does not pause webhooks") { #expect(simulation.bodies.isEmpty) }
+        #expect(simulation.bodies.isEmpty)
+
+        try simulation.add(1..<2, customers: 2)
+        try simulation.runReadingRefusals(seconds: 4)
+        #expect(simulation.requests.map(\.number) == [1])
+
+        VersionsRecord(key: pause.confirmation.key, value: pause.confirmation.value, group: "").map(known.load)
+        try simulation.runReadingRefusals(seconds: 4)
+        #expect(simulation.requests.map(\.number) == [1, 0])
     }
 
     @Test(arguments: [KindName.klaviyo, .webhook]) func onlyAMarketingSystemLosesTheEvent(kind: KindName) throws {

@@ -202,9 +202,11 @@ package final class DeliveryService: Sendable {
                 }
                 let mayBePaused = try queue.wasRestored() || hasBackups
                 let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
+                let restoredAt = try queue.restoreTimeOfWaitingEvents()
+                let readsPause = readsLedger || watch != nil && restoredAt != nil
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
-                    refusals: readsLedger ? versions.start(isRequired: mayBePaused) : nil,
+                    refusals: readsPause ? versions.start(isRequired: readsLedger && mayBePaused) : nil,
                     clock: clock,
                     inboxes: { [versions, folder] in
                         InboxGuard(

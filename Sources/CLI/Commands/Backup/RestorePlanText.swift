@@ -135,7 +135,7 @@ struct RestorePlanText {
         let entryAdvice = plan.lacksPlaybookEntries ? outlook.adviceOnLostEntries : []
         let lost = source.hasNewerTopics ? "opt-outs" : "opt-outs and erasures"
         let repeating =
-            "Repeat the \(lost) since the backup. Do so before you import orders, because webhooks are not paused."
+            "Repeat the \(lost) since the backup. Do so before you import orders, because webhooks get new events at once."
         return [repeating] + outlook.playbooks + editAdvice + entryAdvice
     }
 

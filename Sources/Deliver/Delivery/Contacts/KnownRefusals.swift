@@ -47,9 +47,15 @@ package final class KnownRefusals: Sendable {
     }
 
     /// Returns nil if the message may be sent now. A webhook gets every event but the actions of those who refused.
-    func outcome(of item: DeliveryQueue.Claimed, to destination: Destination, now: Int64) -> DeliveryOutcome? {
+    ///
+    /// A message that `mayBeErased` has come back with a backup, and the erasure of its customer may have been lost. It
+    /// waits until the operator has repeated the erasures and ended the pause.
+    func outcome(of item: DeliveryQueue.Claimed, to destination: Destination, mayBeErased: Bool, now: Int64)
+        -> DeliveryOutcome?
+    {
         let claim = item.claim
-        guard claim.isAction || destination.kind.isMarketing, !claim.customer.isEmpty else { return nil }
+        let needsConsent = claim.isAction || destination.kind.isMarketing
+        guard needsConsent || mayBeErased, !claim.customer.isEmpty else { return nil }
         let wait = DeliveryOutcome.later(
             due: now + min(max((now - claim.queuedAt) / 4, 250), 2_000), attempts: claim.attempts,
             reason: "the latest refusals have not been read")
@@ -61,7 +67,8 @@ package final class KnownRefusals: Sendable {
                 due: now + min(max((now - claim.queuedAt) / 4, 1_000), 30_000), attempts: claim.attempts,
                 reason: "it waits for 'rfmd resume' after a restore")
         }
-        guard !refused(by: claim.customer, destination).isEmpty, let event = item.message.event(Document()),
+        guard needsConsent, !refused(by: claim.customer, destination).isEmpty,
+            let event = item.message.event(Document()),
             !allows(event, to: destination)
         else { return nil }
         // A copy that is older than the message may lack a new grant.
