@@ -355,7 +355,8 @@ package final class Restore {
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
         let lacksInputs = plan.mayLackInputs
-        let stillErased = announcedByLaterState.filter { id in erased[exactly: id].map { $0.returnedAt == nil } ?? false
+        let stillErased = announcedByLaterState.filter { id in
+            erased[exactly: id].map { $0.returnedAt == nil } ?? false
         }
         return { [self] shard, engine in
             engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
