@@ -129,21 +129,55 @@ import Testing
         #expect(shop.subscriber.view["a"]?["tier"] == "bronze")
     }
 
-    @Test func correctionsWaitForTheImportAcrossRestarts() throws {
-        let history = orders("a", on: 0, 0.1, 0.2)
-        play(history, until: 0.5)
+    /// Recounts on day 0.5, after which "a" waits for three orders. The inputs hold the only order of "b".
+    private func beginImportWait() throws {
+        play(orders("a", on: 0, 0.1, 0.2) + orders("b", on: 0.3), until: 0.5)
         try shop.recount(on: 0.5)
-        shop.engine.awaitImport(ofOrders: 3)
+        let state: CatchUp? = shop.engine.catchUp
+        let catchUp = try #require(state)
+        var wait = ImportWait(patience: CatchUpShop.day)
+        wait.expected[Array("a".utf8).withUnsafeBytes(catchUp.key)] = .init(orders: 3, asOf: CatchUpShop.time(0.5))
+        catchUp.importWait = wait
+        try replay(orders("b", on: 0.3))
+        shop.endCatchUp(on: 0.5)
         try shop.load(shop.snapshot())
-        #expect(!shop.engine.isAwaitingImport && shop.engine.gapEnd == CatchUpShop.time(0.5))
-        shop.engine.hasReadGap = true
-        shop.run(.wait, on: 0.5)
-        try shop.load(shop.snapshot())
-        #expect(shop.engine.importedOrderCount == 3)
-        #expect(shop.engine.isAwaitingImport && shop.engine.gapEnd == CatchUpShop.time(1.5))
-        try replay(history)
-        shop.endCatchUp(on: 1.5)
-        #expect(!shop.engine.isCatchingUp && shop.news == [])
+    }
+
+    private func importOrders(of id: String, from days: Double..., on day: Double) throws {
+        Array(id.utf8).withUnsafeBytes { shop.engine.holdDuringImport($0, readAt: CatchUpShop.time(day)) }
+        try replay(days.map { (.order(id), $0) })
+        shop.endCatchUp(on: day + 0.001)
+    }
+
+    @Test func neitherRepeatedNorLiveOrdersEndTheWaitForTheImport() throws {
+        try beginImportWait()
+        #expect(!shop.engine.isCatchingUp && shop.engine.importCheckTime == CatchUpShop.time(1.5))
+        play(orders("a", on: 0.55), until: 0.55)
+        for day in [0.6, 0.7] { try importOrders(of: "a", from: 0, 0.1, on: day) }
+        #expect(shop.engine.isAwaitingImport)
+        try importOrders(of: "a", from: 0.2, on: 0.8)
+        #expect(!shop.engine.isAwaitingImport && !shop.engine.isCatchingUp && shop.news == [])
+    }
+
+    @Test func anImportCorrectsACustomerWhoDidNotWaitAndKeepsTheirPlaybook() throws {
+        try beginImportWait()
+        play(orders("new", on: 0.6), until: 0.6)
+        #expect(shop.news == ["new rungChanged tier silver", "new tagEntered fresh"])
+        try importOrders(of: "new", from: 0, 0.1, on: 0.7)
+        #expect(Array(shop.news.dropFirst(2)) == ["new rungChanged tier silver gold"])
+        #expect(news(until: 2.5).contains { $0.hasPrefix("new trialEntered thank") })
+    }
+
+    @Test(arguments: [false, true]) func theWaitSurvivesARestoreToOtherShardsUnlessErased(isErased: Bool) throws {
+        try beginImportWait()
+        try importOrders(of: "a", from: 0, on: 0.6)
+        let shards = (0..<2).map { _ in Engine(rules: shop.engine.rules, hashKey: 0) }
+        try shop.engine.divide(among: 0..<2, by: { Int32($0[0] % 2) }, { try shards[Int($0)].adopt($2, from: $1) })
+        for shard in shards {
+            shard.beginCatchUp(restoredAt: CatchUpShop.time(0.7), isComplete: true, isErased: { _ in isErased })
+        }
+        let wanted: [[UInt8]] = isErased ? [] : [Array("a".utf8)]
+        #expect(shards[0].awaitedIDs.isEmpty && shards[1].awaitedIDs == wanted)
     }
 
     @Test func onlyAMergeThatSubscribersMissedIsAnnounced() throws {

@@ -196,6 +196,39 @@ extension TransportTests {
             try daemon.stop()
         }
 
+        /// The corrected file changes one amount. Nobody else may get an event, except for a live order.
+        @Test(.needsKafka) func aNewImportAfterARecountGivesTheRightRungs() throws {
+            fixture.hasIdentity = true
+            let crowd = (0..<8).map { "c\($0)" }
+            func importFile(firstTotal: Int) throws {
+                let rows = crowd.map { "old-\($0),\($0),\(time),\($0 == "c0" ? firstTotal : 30).00\n" }
+                let path = try fixture.folder.write("order_id,customer_id,date,total\n" + rows.joined(), to: "old.csv")
+                try run(["import", path, "--zone", "UTC", "--currency", "USD", "--send"])
+            }
+            func awaitCount(_ count: Int, of rule: String) throws {
+                try wait(for: rule) {
+                    let arguments = ["query", "--count", rule, "--config", fixture.folder.url("rfmd.yaml").path]
+                    return try Command.run(try Repository.binary(), arguments).outputText == "\(count)\n"
+                }
+            }
+            var daemon = try fixture.startDaemon(configure).awaitReady()
+            try importFile(firstTotal: 30)
+            try awaitCount(8, of: "spend_total == 30")
+            // An import emits no events, so the subscriber loads its customers.
+            for id in crowd { subscriber.rungs[id] = "silver" }
+            try daemon.stop()
+
+            try recount()
+            daemon = try fixture.startDaemon(configure).awaitReady()
+            #expect(try expect(["c8": "bronze"], after: [event("purchase", "c8", 20)], daemon).count == 1)
+            try importFile(firstTotal: 100)
+            try daemon.kill9()
+            daemon = try fixture.startDaemon(configure).awaitReady()
+            #expect(try expect(["c0": "gold big"], daemon).count == 2)
+            try awaitCount(7, of: #"level == "silver""#)
+            try daemon.stop()
+        }
+
         /// The restored state knows only a digest of the customer who came after the backup.
         @Test func aRecountWaitsUntilARestoreHasCaughtUp() throws {
             var daemon = try fixture.startDaemon(configure).awaitReady()

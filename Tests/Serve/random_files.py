@@ -67,9 +67,9 @@ def random_rules(choose: random.Random) -> dict:
 class Story:
     """Does the same to rfmd and to the oracle."""
 
-    def __init__(self, shop: Shop, seed: int, kills: bool) -> None:
+    def __init__(self, shop: Shop, seed: int, kills: bool, **changes: object) -> None:
         self.random, self.kills, self.shop = random.Random(seed), kills, shop
-        rules = random_rules(self.random)
+        rules = random_rules(self.random) | changes
         self.till = Till(shop, **rules, cockpit=shop.settings["cockpit"] | {"uploads": True})
         self.oracle = FilesOracle(rules | {"currency": "EUR"}, ["in_cart", "birthday"], WIN_BACKS)
         self.now, self.end, self.numbers = 0, START, itertools.count(10_000)
@@ -189,3 +189,23 @@ def test_every_event_equals_the_oracles(shop: Shop) -> None:
 
 def test_kills_and_repeated_imports_change_no_event(shop: Shop) -> None:
     Story(shop, 2 * SEED + 1, kills=True).run()
+
+
+def test_a_recount_and_overlapping_imports_change_no_event(shop: Shop) -> None:
+    """The oracle never hears of the repair."""
+    shop.configure(emit_from="first-start")
+    story = Story(shop, SEED, kills=False, playbooks=[])
+    for week, days in enumerate([40, 7, 7]):
+        rows = story.next_rows(days)
+        story.go_to(story.end + 8 * HOUR)
+        story.send_file(rows, announces=week > 0)
+        story.check()
+        if week == 1:
+            shop.stop()
+            shop.rfmd("recount --accept-loss")
+            history = sorted(story.sent.values(), key=lambda row: row[2])
+            for part in history[: len(history) // 2], history:
+                story.go_to(story.now + HOUR)
+                story.till.send(story.till.export(part, story.end, announces=False))
+            story.go_to(story.now + 2 * DAY)
+            story.check()

@@ -1,10 +1,9 @@
 """Repairs an import as the manual says, with a recount and a new import, and checks what a webhook hears of it."""
 
 import json
-import shlex
 
 from processes import request
-from served_shop import RFMD, Shop, expect
+from served_shop import Shop, expect
 from silence import DAY, HOUR, START, purchase
 from till import Till
 
@@ -82,19 +81,19 @@ class Repair:
         news = {event["id"]: event for event in events if event["id"] not in self.earlier_events}.values()
         return sorted((each["subject"], each["data"]["to"]) for each in news if each["type"] == "rfm.tier.changed.v1")
 
+    def is_waiting(self) -> bool:
+        return "wait for the import" in self.shop.rfmd("status", None)
+
     def await_corrections(self, after: int) -> None:
-        expect(self.moves(self.till.events()), [])
         self.wait(after)
-        # A backup is refused until every shard has emitted its corrections.
-        backup = f"{shlex.quote(RFMD)} backup - --config {self.shop.config} > /dev/null"
-        self.shop.wait_for("the corrections", lambda: self.shop.execute(backup, self.shop.folder)[0] == 0)
+        self.shop.wait_for("the corrections", lambda: not self.is_waiting())
 
     def check(self) -> None:
         """The webhook gets one event for each customer whose tier differs from that before the repair."""
         self.await_tiers()
         wanted = sorted(self.tiers().items() - self.before.items())
-        expect(self.moves(self.till.events()), wanted)
         self.shop.wait_for("the webhook", lambda: self.moves(self.delivered()) == wanted)
+        expect(self.moves(self.till.events()), wanted)
 
     def delivered(self) -> list[dict]:
         return [json.loads(body) for body in list(self.shop.crm.bodies)]
@@ -103,10 +102,9 @@ class Repair:
 def test_the_same_file_changes_nothing_in_a_shop_that_lives_on_files(shop: Shop) -> None:
     repair = Repair(shop, contact={"wait_for_orders": True})
     repair.recount()
-    shop.wait_for("the problem", lambda: "wait for the import" in shop.rfmd("status", None))
+    shop.wait_for("the problem", repair.is_waiting)
     repair.send(FILE)
     repair.await_corrections(after=20)
-    shop.wait_for("its end", lambda: "wait for the import" not in shop.rfmd("status", None))
     repair.check()
     expect({event["id"] for event in repair.till.events()}, repair.earlier_events)
 
@@ -114,16 +112,18 @@ def test_the_same_file_changes_nothing_in_a_shop_that_lives_on_files(shop: Shop)
 def test_a_corrected_history_in_two_files_beside_live_orders_and_kills(shop: Shop) -> None:
     repair = Repair(shop, "big0", "quiet0")
     repair.recount()
+    repair.wait(60)
     repair.sell("gone0")
     shop.kill()
     repair.wait(5 * HOUR)
+    expect(repair.moves(repair.till.events()), [])
     corrected = FILE | {"quiet1": (50, 200), "big1": (40, 15), "quiet0": (50, 95)}
     orders = [(name, order) for name, order in corrected.items() if name not in ("gone2", "quiet2", "big2")]
     repair.send(dict(orders[::2]))
     shop.kill()
     repair.wait(60)
     repair.send(dict(orders[1::2]))
-    repair.await_corrections(after=HOUR)
+    repair.await_corrections(after=DAY)
     repair.wait(4 * DAY)
     repair.check()
 
@@ -133,6 +133,35 @@ def test_without_an_import_the_wait_ends_and_nobody_moves_up(shop: Shop) -> None
     repair.recount()
     # The second recount finds no imported order, and must wait all the same.
     repair.recount()
+    repair.wait(60)
+    repair.sell("newcomer")
+    shop.wait_for("the live event", lambda: repair.moves(repair.delivered()) == [("newcomer", "potential")])
+    expect(repair.is_waiting(), True)
     repair.await_corrections(after=DAY + HOUR)
     repair.wait(4 * DAY)
+    repair.check()
+
+
+def test_overlapping_files_hours_apart_change_nothing(shop: Shop) -> None:
+    repair = Repair(shop)
+    repair.recount()
+    for count in 12, 18:
+        repair.send(dict(list(FILE.items())[:count]))
+        repair.wait(HOUR)
+    repair.send(FILE)
+    repair.await_corrections(after=20)
+    repair.check()
+    expect({event["id"] for event in repair.till.events()}, repair.earlier_events)
+
+
+def test_a_backup_keeps_the_wait(shop: Shop) -> None:
+    repair = Repair(shop, "big0", "quiet0")
+    repair.recount()
+    shop.wait_for("the problem", repair.is_waiting)
+    shop.stop()
+    shop.rfmd(f"backup {shop.folder}/waiting")
+    shop.rfmd(f"restore {shop.folder}/waiting --yes")
+    repair.wait(HOUR)
+    repair.send(FILE | {"quiet0": (50, 95), "quiet1": (50, 200)})
+    repair.await_corrections(after=20)
     repair.check()

@@ -28,7 +28,7 @@ import state_checks
 import trade
 import woo_story
 from audit import Audit
-from installation import Installation
+from installation import ERP_EVENTS, Installation
 from kafka_broker import KAFKA_HOME
 from kafka_installation import KafkaInstallation
 from processes import request
@@ -54,7 +54,32 @@ def export(site: Installation, shop: Shop) -> None:
     await_second_after(site, exported)
 
 
-def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
+def import_after_recount(site: Installation, audit: Audit) -> None:
+    """The recount deletes the imported orders. The same files must then give the same tiers, and move no buyer."""
+
+    def moves() -> set[bytes]:
+        buyers = {person.id.encode() for person in audit.ledger.buyers()}
+        return {record.value() for record in site.topics.read([ERP_EVENTS["tier"]]) if record.key() in buyers}
+
+    def is_waiting() -> bool:
+        return "wait for the import" in site.execute("rfmd status --config rfmd.yaml")[1]
+
+    site.report.begin("Recount, and import again")
+    before, services = moves(), [site.services[name] for name in site.processes("daemon")]
+    for service in services:
+        service.stop()
+    site.run("rfmd recount --accept-loss --config rfmd.yaml")
+    for service in services:
+        service.start()
+    site.settle()
+    site.wait_for("the wait for the import", is_waiting)
+    site.run('rfmd import orders_export.csv --customers customers_export.csv --exported "$EXPORTED" --send')
+    site.wait_for("the end of that wait", lambda: not is_waiting())
+    audit()
+    site.report.add("recount", [f"the same files caused {event}" for event in moves() - before])
+
+
+def go_live(site: Installation, shop: Shop, audit: Audit, size: int, is_brief: bool) -> None:
     site.follow("Configure")
     site.follow("Receive the webhooks")
     trade.orders(shop, size // 20)
@@ -71,6 +96,8 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int) -> None:
     site.report.add("unsigned", [f"{path} got {status}" for path, status in unsigned.items() if status != 401])
     audit.checks.append(state_checks.visitors)
     audit(state_checks.churn_rate)
+    if not is_brief:
+        import_after_recount(site, audit)
     trade.opt_outs(shop)
     trade.merges_and_erasures(shop)
     audit()
@@ -158,7 +185,7 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         # Two shards are enough for a merge to cross from one to another.
         site.partitions = 2
     site.open()
-    go_live(site, shop, audit, size)
+    go_live(site, shop, audit, size, options.brief)
     edit_checks.allow_edits(site)
     if not options.brief:
         edit_checks.undo_mistake(site, shop, audit)

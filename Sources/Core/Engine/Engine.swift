@@ -109,7 +109,7 @@ package final class Engine {
     var imports = ImportState()
     var undo = UndoState()
     var released = ReleasedEntries()
-    /// True if this slice reads all inputs as of `gapEnd`. It is an input too.
+    /// True if this slice reads all inputs as of `gapEnd` or `importCheckTime`. It is an input too.
     package var hasReadGap = false
 
     /// The last two results of `day(at:)`. Two are cached because events and timers often fall on different days.

@@ -150,7 +150,7 @@ package struct Recount {
             )
             guard correctsSubscribers else { return }
             reporter.result(
-                "If there were such orders, import them within 24 hours. Events and actions wait for that import, or until the 24 hours have passed.\n"
+                "If there were such orders, import them within 24 hours. Until then, a customer who lacks orders gets no events and no actions.\n"
             )
         }
     }

@@ -47,8 +47,19 @@ final class CatchUp {
         (self.restoredAt, self.isComplete, self.isRecount) = (restoredAt, isComplete, isRecount)
     }
 
-    /// True if subscribers know nothing of a subject without an announcement.
-    var knowsAllAnnouncements: Bool { isRecount && isComplete }
+    /// True while the catch-up must go on for those who wait for an import.
+    var hasAwaitedIDs: Bool {
+        guard let importWait else { return false }
+        return importWait.isOver ? !newcomers.isEmpty : !importWait.expected.isEmpty
+    }
+
+    func expectation(of id: UnsafeRawBufferPointer) -> ImportWait.Expectation? { importWait?.expected[key(id)] }
+
+    /// Returns true if the id is corrected as after a recount. A restore does that for those who wait for an import.
+    func recounts(_ key: Digest) -> Bool { isRecount || importWait?.expected[key] != nil }
+
+    /// Returns true if subscribers know nothing of a subject without an announcement.
+    func knowsAllAnnouncements(of key: Digest) -> Bool { isComplete && recounts(key) }
 
     func key(_ id: UnsafeRawBufferPointer) -> Digest { Digest(of: id, seed: UInt64(bitPattern: restoredAt)) }
 
@@ -67,26 +78,30 @@ final class CatchUp {
 
     // MARK: Resharding
 
-    /// Divides a recount's catch-up before its first slice, while all of its ids are newcomers.
-    func divided(among shards: Range<Int32>, by placement: Engine.Placement) -> [CatchUp] {
+    /// Divides what is known of the newcomers and of `awaited`. Before a recount's first slice, that is everything.
+    func divided(among shards: Range<Int32>, by placement: Engine.Placement, awaited: [[UInt8]]) -> [CatchUp] {
         let parts = shards.map { _ in CatchUp(restoredAt: restoredAt, isComplete: isComplete, isRecount: true) }
-        for part in parts { (part.publishedUpTo, part.importWait) = (publishedUpTo, importWait) }
-        for id in newcomers {
-            let (part, key) = (parts[Int(id.withUnsafeBytes(placement) - shards.lowerBound)], id.withUnsafeBytes(key))
-            part.newcomers.insert(id)
-            part.records[key] = records[key]
+        for part in parts { part.publishedUpTo = publishedUpTo }
+        for id in newcomers.union(awaited) {
+            parts[Int(id.withUnsafeBytes(placement) - shards.lowerBound)].copy(id, from: self)
         }
         return parts
+    }
+
+    /// Adds an id as a newcomer, with what another catch-up knows of it.
+    func copy(_ id: [UInt8], from other: CatchUp) {
+        let (ownKey, otherKey) = (id.withUnsafeBytes(key), id.withUnsafeBytes(other.key))
+        newcomers.insert(id)
+        records[ownKey] = other.records[otherKey]
+        guard let wait = other.importWait, let expectation = wait.expected[otherKey] else { return }
+        if importWait == nil { importWait = ImportWait(patience: wait.patience, filesEnd: wait.filesEnd) }
+        importWait?.expected[ownKey] = expectation
     }
 
     /// Adds another part of the same recount.
     func add(_ part: CatchUp) {
         publishedUpTo = max(publishedUpTo, part.publishedUpTo)
-        // Each part expects all orders of its former shard, so the sum is never too low.
-        importWait?.missingOrders += part.importWait?.missingOrders ?? 0
-        importWait = importWait ?? part.importWait
-        newcomers.formUnion(part.newcomers)
-        records.merge(part.records) { $1 }
+        for id in part.newcomers { copy(id, from: part) }
     }
 
     // MARK: Snapshots
@@ -97,8 +112,7 @@ final class CatchUp {
         buffer.append(restoredAt)
         var flags = UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0) | (announcesEarlyMerges ? 4 : 0)
         if importWait != nil { flags |= 8 }
-        if importWait?.hasBegun == true { flags |= 16 }
-        if !lingering.isEmpty { flags |= 32 }
+        if !lingering.isEmpty { flags |= 16 }
         buffer.append(flags)
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
         buffer.append(UInt32(playbookStarts.count))
@@ -108,10 +122,7 @@ final class CatchUp {
         }
         buffer.append(UInt32(newcomers.count))
         for id in sortedNewcomers { buffer.appendShortText(id) }
-        if let importWait {
-            buffer.append(importWait.until)
-            buffer.append(importWait.missingOrders)
-        }
+        importWait?.append(to: buffer)
         if !lingering.isEmpty { buffer.append(UInt32(lingering.count)) }
         for id in sortedLingering { buffer.appendShortText(id) }
     }
@@ -128,17 +139,11 @@ final class CatchUp {
             playbookStarts[name] = try reader.read(Int64.self)
         }
         for _ in 0..<(try reader.read(UInt32.self)) { newcomers.insert(try reader.readShortText()) }
-        if flags & 8 != 0 {
-            importWait = ImportWait(
-                until: try reader.read(Int64.self), missingOrders: try reader.read(Int64.self),
-                hasBegun: flags & 16 != 0)
-        }
-        if flags & 32 != 0 {
+        if flags & 8 != 0 { importWait = try ImportWait(&reader) }
+        if flags & 16 != 0 {
             for _ in 0..<(try reader.read(UInt32.self)) { lingering.insert(try reader.readShortText()) }
         }
-        let maxFlags: UInt8 = importWait == nil ? 7 : 31
-        let isCountValid = (0..<1 << 48).contains(importWait?.missingOrders ?? 0)
-        guard flags & ~32 <= maxFlags, isCountValid, position >= -1, publishedUpTo <= Limits.latestTime else {
+        guard flags <= 31, position >= -1, publishedUpTo <= Limits.latestTime else {
             throw .init(offset: reader.offset)
         }
     }

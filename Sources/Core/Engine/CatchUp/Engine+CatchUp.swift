@@ -7,18 +7,18 @@ import Model
 import Rules
 
 extension Engine {
-    package var isCatchingUp: Bool { catchUp != nil }
+    package var isCatchingUp: Bool { catchUp != nil && !isAwaitingImport }
 
     /// The time as of which all inputs must be read before `hasReadGap` is set. It is nil if no gap is left to read.
-    package var gapEnd: Int64? {
-        guard let catchUp, catchUp.cursor == nil else { return nil }
-        if let wait = catchUp.importWait, wait.hasBegun { return wait.until }
-        return catchUp.restoredAt
-    }
+    package var gapEnd: Int64? { catchUp?.cursor == nil ? catchUp?.restoredAt : nil }
 
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
-    package func beginCatchUp(restoredAt: Int64, isComplete: Bool) {
-        catchUp = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
+    package func beginCatchUp(
+        restoredAt: Int64, isComplete: Bool, isErased: (UnsafeRawBufferPointer) -> Bool = { _ in false }
+    ) {
+        let next = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
+        passImportWait(to: next, except: isErased)
+        catchUp = next
         for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
     }
 
@@ -94,7 +94,7 @@ extension Engine {
                 // Nothing was published on this subject, so subscribers have the value from before this effect.
                 let before = Announcement(
                     subject, name: name, value: text(kind == .rungChanged ? from : to), time: time)
-                let mayKnow = known.departure == nil && !catchUp.knowsAllAnnouncements
+                let mayKnow = known.departure == nil && !catchUp.knowsAllAnnouncements(of: key)
                 let hadValue = mayKnow && (kind != subject || kind == .rungChanged)
                 known.insert(hadValue ? before : .absent(subject, name), at: 0)
             }

@@ -7,19 +7,15 @@ extension Engine {
     /// Reconciles a bounded number of customers, once the gap has been read and its timers have fired.
     @inline(never)
     func continueCatchUp(_ state: CatchUp) {
+        checkImport(state)
         if state.cursor == nil {
             guard hasReadGap else { return }
             // In event time, a customer's former shard may have had a later clock than this one. Before a recount, a
             // wrong mapping may have set that clock.
             if !state.isRecount { clock = clock.map { max($0, state.publishedUpTo) } }
             guard isSettled else { return }
-            if state.importWait?.hasBegun == false {
-                state.importWait?.hasBegun = true
-                return
-            }
             if state.isRecount { holdEveryone(state) }
-            for id in state.sortedNewcomers.prefix(Limits.deadlinesPerSlice) { id.withUnsafeBytes(recreateIfLost) }
-            guard state.newcomers.isEmpty else { return }
+            guard recreateNewcomers(state) else { return }
             for id in suspensions.keys { state[id.withUnsafeBytes(state.key)] += [] }
         }
         announceLingeringErasures(state)
@@ -27,15 +23,23 @@ extension Engine {
         let end = min(state.cursor ?? .max, table.count)
         let start = max(0, end - Limits.deadlinesPerSlice)
         state.cursor = start
-        for ordinal in start..<end { profileMarks?.insert(ordinal) }
+        for ordinal in start..<end where !isAwaitingImport { profileMarks?.insert(ordinal) }
         for id in state.latecomers + (start..<end).map({ table.withID($0) { Array($0) } }) where suspensions[id] == nil
         {
             id.withUnsafeBytes { reconcile($0, state) }
         }
         state.latecomers = []
         if start == 0 && !suspensions.keys.contains(where: { state.holds($0.withUnsafeBytes(state.key)) }) {
-            catchUp = nil
+            if state.hasAwaitedIDs { state.importWait?.hasBegun = true } else { catchUp = nil }
         }
+    }
+
+    /// Recreates a bounded number of the newcomers that await no import. Returns true if those were all.
+    @discardableResult
+    func recreateNewcomers(_ state: CatchUp) -> Bool {
+        let ids = state.sortedNewcomers.filter { !$0.withUnsafeBytes(awaitsImport) }
+        for id in ids.prefix(Limits.deadlinesPerSlice) { id.withUnsafeBytes(recreateIfLost) }
+        return ids.count <= Limits.deadlinesPerSlice
     }
 
     /// Creates a customer without orders for an id that only subscribers know, so that they get corrections.
@@ -66,7 +70,8 @@ extension Engine {
         let now = clock ?? min(first.decidedAt, catchUp.restoredAt)
         clock = now
         // A lost customer who seemed to have been here today would move up to the rung for new visitors.
-        let lastEvent = catchUp.isRecount ? known.first(where: { $0.kind == .rungChanged && $0.time > 0 })?.time : nil
+        let isRecounted = catchUp.recounts(catchUp.key(id))
+        let lastEvent = isRecounted ? known.first(where: { $0.kind == .rungChanged && $0.time > 0 })?.time : nil
         let ordinal = addCustomer(id, hash: table.hash(id), seenAt: min(lastEvent ?? first.decidedAt, now))
         if !adoptVisitor(id, as: ordinal) { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
         withDecision(ordinal, mute: .none) { _, _ in
@@ -81,20 +86,22 @@ extension Engine {
     }
 
     private func reconcile(_ id: UnsafeRawBufferPointer, _ state: CatchUp) {
-        guard state.holds(state.key(id)), let ordinal = catchUp(id, to: nil), let now = clock else { return }
+        let key = state.key(id)
+        guard state.holds(key), !awaitsImport(id), let ordinal = catchUp(id, to: nil), let now = clock else { return }
         let row = table.row(ordinal)
         let savedBlock = store.open(row)
-        if state.isRecount {
+        if state.recounts(key) {
             reinstateAnnounced(ordinal, state)
             reinstateWaits(ordinal)
         }
         adoptTrials(ordinal)
         // This withdraws the adopted actions that have become pointless, and loads the rungs that rules refer to.
-        decide(ordinal, row, at: now, cause: state.isRecount ? .version : .deadline, mute: .none, event: nil)
+        decide(ordinal, row, at: now, cause: state.recounts(key) ? .version : .deadline, mute: .none, event: nil)
         store.close(row, savedBlock)
         withDecision(ordinal, mute: .none) { features, decision in
             announceDifferences(features, decision, isLeaving: false)
-            state.records[state.key(id)] = nil
+            state.records[key] = nil
+            if state.importWait?.expected.removeValue(forKey: key) != nil { profileMarks?.insert(ordinal) }
             // This sets the timer for the adopted times.
             decide(ordinal, row, at: now, cause: .deadline, mute: .none, event: nil)
         }
@@ -131,7 +138,7 @@ extension Engine {
     func announcedRung(_ ladder: Int, _ ordinal: Int) -> String {
         let known = heldKey(ordinal).flatMap { catchUp?[$0] } ?? []
         if let index = known.index(of: .rungChanged, rules.ladders[ladder].source.name) { return known[index].value }
-        if heldKey(ordinal) != nil && catchUp?.knowsAllAnnouncements == true { return "" }
+        if let key = heldKey(ordinal), catchUp?.knowsAllAnnouncements(of: key) == true { return "" }
         return rungName(ladder, table.row(ordinal).pointee.rung(ladder)).map { String(decoding: $0, as: UTF8.self) }
             ?? ""
     }

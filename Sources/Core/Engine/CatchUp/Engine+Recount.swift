@@ -7,7 +7,7 @@ import Model
 import Rules
 
 extension Engine {
-    package var isRecounting: Bool { catchUp?.isRecount == true }
+    package var isRecounting: Bool { isCatchingUp && catchUp?.isRecount == true }
 
     /// Begins the catch-up of a recount in an empty engine. Changes up to `announcedUpTo` on the engine's clock are the
     /// past, and trigger no playbook. `isComplete` is false if subscribers may know more than `noteAnnounced` will say.
@@ -34,7 +34,7 @@ extension Engine {
     package func forEachAnnounced(_ body: (_ id: UnsafeRawBufferPointer, [Announcement]) -> Void) {
         for ordinal in 0..<table.count {
             let key = heldKey(ordinal)
-            let isReplayed = key != nil && catchUp?.knowsAllAnnouncements == true
+            let isReplayed = key.flatMap { catchUp?.knowsAllAnnouncements(of: $0) } == true
             let known = (isReplayed ? [] : announcements(of: ordinal)) + (key.flatMap { catchUp?[$0] } ?? [])
             table.withID(ordinal) { body($0, known) }
         }
@@ -45,7 +45,7 @@ extension Engine {
     }
 
     /// Describes a customer's rungs, pending downgrades, warnings, tags, open actions and waits.
-    private func announcements(of ordinal: Int) -> [Announcement] {
+    func announcements(of ordinal: Int) -> [Announcement] {
         let row = table.row(ordinal)
         let isSwept = row.pointee.version == UInt8(truncatingIfNeeded: versionNumber)
         let rules = isSwept ? rules : sweep?.oldRules ?? rules
@@ -88,7 +88,7 @@ extension Engine {
     /// Returns how a merge that a recount reads at `time` is announced. That depends on whether subscribers know the id.
     /// The result is nil outside a recount.
     func announcementOfMerge(of id: UnsafeRawBufferPointer, at time: Int64?, mute: Mute) -> (mute: Mute, at: Int64)? {
-        guard let catchUp, catchUp.isRecount, catchUp.holds(catchUp.key(id)) else { return nil }
+        guard let catchUp, catchUp.recounts(catchUp.key(id)), catchUp.holds(catchUp.key(id)) else { return nil }
         // Otherwise a customer who is recreated for the merge would move the clock past the records to come.
         clock = clock ?? time
         let now = max(clock ?? .min, time ?? .min)
@@ -130,8 +130,10 @@ extension Engine {
         // A live record may have fired a trigger that, for subscribers, had fired long before.
         let repeated = rules.playbooks.filter { $0.source.onceTime == nil && stands($0.trigger, for: ordinal) }
         guard playbookStates.hasState(ordinal) else { return }
+        // An import may hold a customer who was already waiting for a playbook.
+        let heldSince = table.withID(ordinal) { state.expectation(of: $0)?.asOf } ?? Int64.min
         playbookStates[ordinal].steps.removeAll { step in
-            !step.isAction && repeated.contains { $0.source.name == step.playbook }
+            !step.isAction && step.since > heldSince && repeated.contains { $0.source.name == step.playbook }
         }
     }
 }

@@ -270,6 +270,7 @@ extension Engine {
         _ kind: EffectKind, of id: UnsafeRawBufferPointer, into survivor: UnsafeRawBufferPointer? = nil,
         rungs: [UInt8] = [], at now: Int64
     ) {
+        if let catchUp, case let key = catchUp.key(id) { catchUp.importWait?.expected[key] = nil }
         if withholdsDeparture(kind, of: id) { return }
         let empty = UnsafeRawBufferPointer(start: nil, count: 0)
         rungs.withUnsafeBytes { rungs in

@@ -52,6 +52,8 @@ extension Engine {
             let profile = reader.profile(of: ordinal)
             // A rung that waits for a merge or a sweep marks the customer again when it is decided.
             if profile.rungs.min() < 0 { continue }
+            // A profile without its imported orders is wrong, but a refusal must not wait for them.
+            if profile.isContactable && profile.id.withUnsafeBytes(awaitsImport) { continue }
             if !removed.isEmpty { removed.remove(profile.id) }
             profiles.append(profile)
         }

@@ -39,7 +39,9 @@ extension Engine {
     ) rethrows {
         let chunkBytes = min(1 << 20, (64 << 20) / shards.count)
         let suspended = Dictionary(grouping: suspensions) { $0.key.withUnsafeBytes(placement) }
-        let recounts = isRecounting ? catchUp?.divided(among: shards, by: placement) : nil
+        let awaited = awaitedIDs
+        let recounts =
+            isRecounting || !awaited.isEmpty ? catchUp?.divided(among: shards, by: placement, awaited: awaited) : nil
         for hasOldRules in sweep == nil ? [false] : [true, false] {
             let origin = ChunkOrigin(
                 hasOldRules: hasOldRules, clock: hasOldRules ? sweep?.clock : clock, holdsVisitors: holdsVisitors,

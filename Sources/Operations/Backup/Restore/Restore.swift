@@ -359,7 +359,7 @@ package final class Restore {
             erased[exactly: id].map { $0.returnedAt == nil } ?? false
         }
         return { [self] shard, engine in
-            engine.beginCatchUp(restoredAt: now, isComplete: isComplete)
+            engine.beginCatchUp(restoredAt: now, isComplete: isComplete, isErased: isErased)
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
                 try chunk().array.withUnsafeBytes {
                     var reader = ByteReader($0)

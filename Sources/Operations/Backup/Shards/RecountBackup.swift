@@ -14,8 +14,10 @@ package struct RecountBackup {
     package var keepIntakeRecord: (CopiedRecord) -> CopiedRecord? = { _ in nil }
     /// Whether the kept orders include some from inputs that were replaced.
     package var outlivesInputs = false
-    /// Whether the imported orders are deleted, so that a shard that had some must wait for a new import.
+    /// Whether the imported orders are deleted, so that their customers must wait for a new import.
     package var deletesImports = false
+    /// How long they wait at most, in ms.
+    package var importPatience = ImportWait.usualPatience
     private let backup: BackupManifest
     private let version: Version
     private let erased: ErasedList
@@ -82,12 +84,12 @@ package struct RecountBackup {
         let isComplete = backup.stateOmissions.isEmpty
         let announcedUpTo = isWallClock ? now : min(now, old.clock ?? Limits.earliestTime)
         engine.beginRecount(at: now, announcedUpTo: announcedUpTo, isComplete: isComplete)
-        if deletesImports { engine.awaitImport(ofOrders: old.importedOrderCount) }
         func note(_ id: UnsafeRawBufferPointer, _ announcements: [Announcement]) {
             if !erased.covers(id, in: old) { engine.noteAnnounced(announcements, for: id) }
         }
         old.forEachAnnounced(note)
         if !isComplete { try forEachEvent(after: shard) { note($0, [$1]) } }
+        if deletesImports { engine.awaitImport(replacing: old, patience: importPatience) }
         keepOrders(old, engine)
 
         record.clock = engine.clock

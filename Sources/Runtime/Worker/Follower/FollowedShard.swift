@@ -258,7 +258,7 @@ final class FollowedShard {
 
     /// Why the shard answers no queries, or nil. A restored state lacks orders and refusals until it has caught up.
     var unavailability: String? {
-        shard?.engine.isCatchingUp == true && shard?.engine.isAwaitingImport == false
+        shard?.engine.isCatchingUp == true
             ? "the daemon has not caught up since the restore: start it, or wait" : problem
     }
 

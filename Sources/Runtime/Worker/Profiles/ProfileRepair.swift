@@ -163,10 +163,11 @@ final class ProfileRepair {
             }
     }
 
-    /// True if no sweep, restore or merge still has profiles to write. The scan waits for that, because the sender takes
-    /// the step `done` to mean that the topic has every customer.
+    /// True if no sweep, restore, import or merge still has profiles to write. The scan waits for that, because the
+    /// sender takes the step `done` to mean that the topic has every customer.
     private var hasWrittenEveryone: Bool {
-        shard.engine.isSettled && !shard.engine.isCatchingUp && shard.engine.suspendedCount == 0
+        shard.engine.isSettled && !shard.engine.isCatchingUp && !shard.engine.isAwaitingImport
+            && shard.engine.suspendedCount == 0
     }
 
     private func isStale(_ key: [UInt8]) -> Bool { !isOn || !key.withUnsafeBytes(shard.engine.hasCustomer) }

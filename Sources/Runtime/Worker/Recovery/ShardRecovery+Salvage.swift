@@ -67,7 +67,7 @@ extension ShardRecovery {
             throw .failure(.misconfigured(problem))
         }
         // Such a state cannot know which of its corrections have been emitted since.
-        if engine.isCatchingUp {
+        if engine.isCatchingUp || engine.isAwaitingImport {
             throw refusal("it has no state from after its restore: run 'rfmd restore FILE' again")
         }
         let offsets = source.offsets.merging(empty.offsets, uniquingKeysWith: max)

@@ -34,7 +34,7 @@ extension RecordApplier {
         if record.kind == .filler { return .control }
         let knownAt = min(context.timestamp ?? context.now, context.now)
         if record.kind.isAboutOrders {
-            if record.kind == .importEnds { engine.noteEndOfImport(readAt: context.now) }
+            if record.kind == .importEnds { engine.holdDuringImport(nil, readAt: context.now) }
             noteOrders(record, at: version.clockMode == .wall ? knownAt : nil)
             return .control
         }
@@ -42,6 +42,7 @@ extension RecordApplier {
             return .rejected(Rejection(.customerIDLength, field: Field.customerID.name))
         }
         let time = version.clockMode == .wall ? knownAt : record.time
+        if context.isBackfill { engine.holdDuringImport(customer, readAt: context.wallTime) }
         let announcedAt = record.announcesUnknown ? knownAt : nil
         switch record.kind {
         case .erase:
@@ -93,8 +94,11 @@ extension RecordApplier {
 
     private func spellings(of address: [UInt8]) -> [[UInt8]] {
         let reader = CustomerReader(engine)
-        return (0..<reader.customerCount).compactMap { ordinal in
+        let customers: [[UInt8]] = (0..<reader.customerCount).compactMap { ordinal in
             reader.withID(ordinal) { $0.count >= address.count && $0.respelledAddress == address ? Array($0) : nil }
         }
+        // An id that waits for its import would otherwise become a customer when the wait ends.
+        let awaited = engine.isAwaitingImport ? engine.awaitedIDs : []
+        return customers + awaited.filter { id in id.withUnsafeBytes { $0.respelledAddress == address } }
     }
 }

@@ -161,7 +161,7 @@ package final class RecordApplier {
         let liveMute: Mute = context.wasSentBefore ? .rebuild : .none
         var input = input(decoder, isPending: isPending, mute: isBackfill ? .backfill : liveMute, context)
         if context.isBackfill && timestamp >= engine.emitFrom && engine.announces(input) { input.mute = liveMute }
-        if context.isBackfill { engine.noteBackfill(input, readAt: context.now) }
+        if context.isBackfill { engine.holdDuringImport(key, readAt: context.now) }
         if timestamp > context.heldAt && usesWallClock && event.pointee.kind != .feedback {
             removeLeap(from: &input, context)
         }

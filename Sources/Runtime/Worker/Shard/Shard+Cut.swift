@@ -18,7 +18,9 @@ extension Shard {
         // In event-time mode, only records advance the clock.
         if isAtEnd && applier.version.clockMode == .wall { caughtUpAt = caughtUpTimes.compactMap { $0 }.min() }
         var slice = Slice(version: versionDigest, wallTime: wallTime, caughtUpAt: caughtUpAt, ranges: ranges)
-        if isAtEnd, let gapEnd = engine.gapEnd { slice.hasReadGap = caughtUpTimes.allSatisfy { $0 ?? .min >= gapEnd } }
+        if isAtEnd, let gapEnd = engine.gapEnd ?? engine.importCheckTime {
+            slice.hasReadGap = caughtUpTimes.allSatisfy { $0 ?? .min >= gapEnd }
+        }
         if slice.hasReadGap || taken.contains(where: { $0 > 0 }) { return slice }
         guard let clock = engine.clock else { return nil }
         return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil

@@ -57,7 +57,7 @@ package struct WorkerStatus: Sendable, Equatable {
         package var droppedVisits: UInt64 = 0
         /// True from a restore until the shard emits events as usual again.
         package var isCatchingUp = false
-        /// True while that catch-up only waits for the import after a recount.
+        /// True while some customers wait for the import after a recount.
         package var isAwaitingImport = false
         /// The time at which the files end in ms, or nil unless the shop lives on files.
         package var ordersKnownUntil: Int64?

@@ -78,7 +78,7 @@ extension DaemonMetrics {
     private var ruleProblems: [HealthProblem] {
         var problems: [HealthProblem] = []
         if workers.flatMap(\.shards).contains(where: \.isAwaitingImport) {
-            let text = "a recount has deleted imported orders, so events and backups wait for the import"
+            let text = "some customers lack orders since the recount, so their events wait for the import"
             let remedy =
                 "import all files again or, to go on without them, stop rfmd and run 'rfmd recount --keep-orders'"
             problems.append(HealthProblem(.importAwaited, text, remedy: remedy))

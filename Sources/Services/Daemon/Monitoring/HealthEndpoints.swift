@@ -131,7 +131,7 @@ package final class HealthEndpoints: Sendable {
             .init(terms.daemonCheck, service.sweeper?.status.problem ?? workers.compactMap(\.connectionProblem).first),
             .init("recovered", otherPhases.isEmpty ? nil : otherPhases.joined(separator: ", ")),
         ]
-        let catchingUp = workers.flatMap(\.shards).count { $0.isCatchingUp && !$0.isAwaitingImport }
+        let catchingUp = workers.flatMap(\.shards).count(where: \.isCatchingUp)
         if catchingUp > 0 {
             checks.append(.init("restore", terms.clusterDetail("\(catchingUp.counted("shard")) ") + "catching up"))
         }

@@ -90,6 +90,7 @@ struct RestoreAudit {
         var gone = Set(subscriber.views.filter { !$0.value.values.allSatisfy(\.isEmpty) }.keys)
         for (shard, engine) in engines.enumerated() {
             if engine.suspendedCount > 0 { throw Violation("shard \(shard) ends with a suspended customer") }
+            if engine.isAwaitingImport { throw Violation("shard \(shard) never stops waiting for the import") }
             let reader = CustomerReader(engine)
             for ordinal in 0..<reader.customerCount {
                 let id = reader.withID(ordinal) { String(decoding: $0, as: UTF8.self) }

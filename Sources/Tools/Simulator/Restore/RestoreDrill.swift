@@ -44,6 +44,7 @@ final class RestoreDrill {
         options.disasters = (0..<random.pick([1, 2, 3])).map { _ in random.pick(Disaster.allCases) }
         (options.rebuilds, options.hasVisitors) = (random.one(in: 4), random.one(in: 3))
         (options.hasBackfill, options.hasImports) = (random.one(in: 5), random.one(in: 2))
+        if options.hasImports && (2...3).contains(options.seed % 5) { options.importPatience = 20_000 }
         if options.isEventClock { options.emitFrom = .min }
         if random.one(in: 2) { options.limits = options.limits.map { _ in StateLimits() } }
         if options.hasPortraits { options.rules[0] %= 2 }
@@ -130,9 +131,23 @@ final class RestoreDrill {
                 (hasPlanned, restores[restores.count - 1].lostIDs) = (true, world.customersOfDeletedRecords)
             }
         }
-        world.imports.forEach(world.sendImport)
+        importAgain()
         cockpit?.isStopped = false
         world.statistics.recounts += 1
+    }
+
+    /// If the recount waits, the orders come in two overlapping imports, of which the second may be too late.
+    private func importAgain() {
+        let imports = world.imports
+        guard let patience = world.options.importPatience else { return imports.forEach(world.sendImport) }
+        faults.startDaemons()
+        for count in [imports.count / 2, imports.count] {
+            wait(0...patience)
+            imports.prefix(count).forEach(world.sendImport)
+        }
+        wait(0...patience)
+        faults.heal()
+        _ = run(3 * patience) { false }
     }
 
     /// True if the current state descends from one that `--rebuild` made.

@@ -105,6 +105,10 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
             of: manifest, version: edited.version.with(published.fits.inForce(for: edited)?.fit),
             erased: world.erasedList, options, self
         )
+        if let patience = world.options.importPatience {
+            backup.deletesImports = true
+            backup.importPatience = patience
+        }
         if world.mutation == .announcementsForgotten {
             backup.keepOrders = { $1.beginRecount(at: manifest.time, announcedUpTo: manifest.time, isComplete: true) }
         }

@@ -123,6 +123,8 @@ struct Options {
     /// The disasters after which a backup is restored.
     var disasters: [RestoreDrill.Disaster] = []
     var hasRestores: Bool { !disasters.isEmpty }
+    /// How long a recount waits for the imports in ms, or nil if it does not wait.
+    var importPatience: Int64?
     /// Whether a run with restores has backfill in its inputs, and orders from `rfmd import --send`.
     var hasBackfill = false
     var hasImports = false

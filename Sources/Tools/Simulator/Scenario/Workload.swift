@@ -212,6 +212,8 @@ final class Workload {
         let (number, time) = (world.imports.count, now - random.int64(1...60) * CivilTime.millisecondsPerDay)
         var action = CustomerAction(kind: .purchase, eventID: "i\(number)", customer: "h\(number % 5)", time: time)
         (action.order, action.isBackfill) = (.init(id: action.eventID, placedAt: time, units: 80), true)
+        // A recount waits only for order updates.
+        if world.options.importPatience != nil { action.kind = .order }
         var timestamp = world.options.hasIdentity ? world.scheduler.now : time
         while !usedTimestamps.insert(timestamp).inserted { timestamp += 1 }
         world.customerActions[timestamp] = action
