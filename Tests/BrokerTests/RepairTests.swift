@@ -249,6 +249,42 @@ extension BrokerTests {
             #expect(try customers("orders_total").contains("bo,2"))
         }
 
+        /// The note of the rebuild is on another machine. The restore then marks no replaced input, like those of 0.4.0.
+        @Test(arguments: [false, true]) func aRecountFindsTheOrdersOfAnInputReplacedWithoutATrace(restores: Bool) throws
+        {
+            for number in 1...3 { try send(number, "ann") }
+            try run()
+            try fixture.cluster.delete(fixture.inputs[0])
+            try fixture.cluster.create(fixture.inputs, partitions: 1)
+            try send(4, "bo")
+            try run("--rebuild")
+            try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-replaced-input"))
+            if restores {
+                try rfmd("backup", files.url("saved").path)
+                try rfmd("restore", files.url("saved").path, "--yes")
+                let daemon = try fixture.startDaemon(configure).awaitReady()
+                try daemon.awaitLog("restore_caught_up")
+                try daemon.stop()
+            }
+            let refusal = try rfmd("recount", status: 1)
+            #expect(refusal.contains("3 orders that the inputs lack") && !refusal.contains("deleted: "), "\(refusal)")
+            #expect(try rfmd("recount", "--keep-orders").contains("kept: 3 orders"))
+        }
+
+        /// The running daemon makes the recount wait after it has checked the inputs.
+        @Test func aRecountStopsIfRetentionOvertakesIt() throws {
+            for number in 1...2 { try send(number, "ann") }
+            let daemon = try fixture.startDaemon(configure).awaitReady()
+            try drain()
+            let recount = try DaemonProcess(fixture.yaml(configure), subcommand: "recount", arguments: [])
+            try recount.awaitLog("waiting for the members")
+            try expire(fixture.inputs[0], before: 1)
+            try daemon.stop()
+            #expect(try recount.waitForExit() == 1)
+            #expect(recount.log.contains("--keep-orders") && !recount.log.contains("deleted: "), "\(recount.log)")
+            #expect(try customers("orders_total") == ["ann,2"])
+        }
+
         @Test func aKilledRecountKeepsTheOrdersThatTheInputsHaveLost() throws {
             try send(1, "ann", "sale", #","also":"cookie""#)
             try send(2, "ann")

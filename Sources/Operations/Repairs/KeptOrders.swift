@@ -1,5 +1,5 @@
 // Chooses what `rfmd recount --keep-orders` adds to its reduced backup: the orders that the inputs no longer hold, with
-// their owners and their customers' links.
+// their owners and their customers' links. Without that option, it finds out whether such orders would be lost.
 import Backup
 import Codec
 import Config
@@ -32,6 +32,11 @@ final class KeptOrders {
         throws(TextFailure)
     {
         (self.configuration, self.manifest, self.live, self.erased) = (configuration, manifest, live, erased)
+        aliases = try live.aliases()
+    }
+
+    /// Checks the backup in `source`, and reads the inputs. `completeSince` is that of `RecountInputs`.
+    func prepare(_ source: String, completeSince: Int64?, acceptsLoss: Bool) throws(TextFailure) {
         for shard in manifest.shards
         where !shard.record.genesis.hasFixedHashKey
             || shard.version.money.currency != configuration.version.money.currency
@@ -41,11 +46,6 @@ final class KeptOrders {
                     "orders in another money.currency, or in a state that began in rfmd 0.2.0 or earlier, cannot be kept"
             )
         }
-        aliases = try live.aliases()
-    }
-
-    /// Checks the backup in `source`, and reads the inputs. `completeSince` is that of `RecountInputs`.
-    func prepare(_ source: String, completeSince: Int64?, acceptsLoss: Bool) throws(TextFailure) {
         var problems = manifest.stateOmissions.prefix(1).map { "\($0). If you have a backup, run 'rfmd restore' first" }
         var isInFlight = manifest.openMerges > 0
         try BackupReader(path: source).forEachRecord(of: [.events, .requests]) { record in
@@ -68,6 +68,32 @@ final class KeptOrders {
                 + "Recount without --keep-orders and import again, or add --accept-loss")
     }
 
+    /// Throws if the backup in `source` has live orders that the inputs lack. Offsets do not always show that an input
+    /// was replaced: neither a restore by 0.4.0 nor a rebuild on another machine leaves a trace of it.
+    func requireNoneLost(in source: String, completeSince: Int64) throws {
+        // The keys of the oldest states cannot be compared.
+        guard manifest.shards.allSatisfy(\.record.genesis.hasFixedHashKey) else { return }
+        // If nothing has been read from today's inputs, no time is known from which they are complete.
+        let since: Int64 = completeSince == .min ? .max : completeSince
+        if try countLiveOrders(in: source, before: since) == 0 { return }
+        _ = try findHeldOrders(completeSince: since, includesImports: true)
+        let lost = try countLiveOrders(in: source, before: since)
+        if lost == 0 { return }
+        throw UnacceptedLoss(
+            text: "the state has \(lost.counted("order")) that the inputs lack. "
+                + "Use --keep-orders to keep such orders, or --accept-loss to continue anyway")
+    }
+
+    private func countLiveOrders(in source: String, before time: Int64) throws -> Int {
+        let reader = try BackupReader(path: source)
+        var total = 0
+        while let section = try reader.next() {
+            guard case .shard(let shard) = section else { continue }
+            total += try reader.engine(of: shard).countLiveOrders(before: time, except: &held)
+        }
+        return total
+    }
+
     /// Reports the result, after the last `keep`.
     func finish(acceptsLoss: Bool) throws(TextFailure) {
         if held.possibleDoubles > 0 && !acceptsLoss {
@@ -85,7 +111,10 @@ final class KeptOrders {
     ///
     /// It reads the inputs with both the new and the old mapping. For example, a corrected mapping may skip test orders
     /// that the old one counted. Those must go, and not be kept as if the inputs had lost them.
-    private func findHeldOrders(completeSince: Int64?) throws(TextFailure) -> SaleLedger? {
+    ///
+    /// `includesImports` adds the imports that `rfm.events` still has, because states before 0.5.0 do not mark them.
+    private func findHeldOrders(completeSince: Int64?, includesImports: Bool = false) throws(TextFailure) -> SaleLedger?
+    {
         var isReread = true
         let collector = EventCollector(
             backdatesImportedOrders: false,
@@ -113,7 +142,8 @@ final class KeptOrders {
                 var context = RecordContext(
                     input: index, key: record.key, timestamp: record.timestamp, wallTime: manifest.time)
                 context.readHeaders(live.reader.headers(of: record), mapping)
-                if context.isBackfill || record.timestamp ?? .min < since { return }
+                let isHeld = context.isBackfill ? includesImports : (record.timestamp ?? .min) >= since
+                guard isHeld else { return }
                 _ = applier.applyStandalone(record.value, context, isKeyed: false, collector: collector)
             }
         }

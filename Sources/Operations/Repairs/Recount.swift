@@ -61,6 +61,7 @@ package struct Recount {
 
     package func run() throws(TextFailure) {
         do { try checkAndRecount() } catch {
+            if let loss = error as? UnacceptedLoss { throw TextFailure(text: loss.text) }
             throw (error as? TransportFailure).map(client.failure) ?? TextFailure(text: failureText(error))
         }
     }
@@ -199,7 +200,7 @@ package struct Recount {
             }
             return try planRestore()
         } catch {
-            if choices.keepsOrders { throw error }
+            if choices.keepsOrders || error is UnacceptedLoss { throw error }
             // A damaged state is a reason for a recount, so it must not prevent one.
             if isDamaged { return nil }
             let reason = (error as? TransportFailure).map(client.failure)?.text ?? failureText(error)
@@ -210,15 +211,27 @@ package struct Recount {
     /// Checks that the reduced backup can be restored, and returns the step that does it.
     private func planRestore() throws -> () throws -> Void {
         let ports = try LiveRestorePorts(configuration, reporter)
-        var options = ports.options
-        options.isRecount = true
-        let plan = { try Restore(options, $0 as LiveRestorePorts, open: { try BackupReader(path: keptPath) }) }
-        try ports.checkTopics(plan(ports).plan)
+        try ports.checkTopics(makeRestore(ports).plan)
         return {
             // These clients have never seen the deleted topics.
             let ports = try LiveRestorePorts(configuration, reporter)
-            try ports.run(plan(ports))
+            try ports.run(makeRestore(ports))
         }
+    }
+
+    /// The plan fixes where the inputs begin, and retention may have deleted records since they were checked.
+    private func makeRestore(_ ports: LiveRestorePorts) throws -> Restore {
+        var options = ports.options
+        options.isRecount = true
+        let restore = try Restore(options, ports, open: { try BackupReader(path: keptPath) })
+        if choices.acceptsLoss || choices.keepsOrders { return restore }
+        for topic in configuration.inputTopics where (restore.plan.offsets[topic]?.max() ?? 0) > 0 {
+            throw UnacceptedLoss(
+                text: "'\(topic)' has deleted its oldest records by now. Use --accept-loss to continue without them, "
+                    + "or --keep-orders to keep their orders. If the state is already deleted, that needs 'rfmd restore' first"
+            )
+        }
+        return restore
     }
 
     /// Returns true if the partition count changes, which would put a key of the profiles topic into two partitions.

@@ -9,6 +9,11 @@ import TextIO
 import Topics
 import Worker
 
+/// Stops a recount that would lose orders although `RecountInputs` has found nothing missing.
+struct UnacceptedLoss: Error {
+    let text: String
+}
+
 struct RecountInputs {
     /// The time of the newest snapshot's batch, in ms.
     let snapshotTime: Int64?

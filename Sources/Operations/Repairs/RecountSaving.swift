@@ -79,6 +79,8 @@ struct RecountSaving {
             try orders.prepare(source.path, completeSince: inputs.completeSince, acceptsLoss: acceptsLoss)
             (backup.keepOrders, backup.keepIntakeRecord) = (orders.keep, orders.kept)
             backup.outlivesInputs = inputs.wereReplaced
+        } else if !acceptsLoss, let since = inputs.completeSince {
+            try KeptOrders(edited, source.manifest, live, erased).requireNoneLost(in: source.path, completeSince: since)
         }
         try StreamFile.write(path) { (sink) throws(TextFailure) in
             let writer = try BackupWriter(time: TrustedClock().now(), group: source.manifest.group, sink)

@@ -74,17 +74,36 @@ package struct HeldOrders {
 }
 
 extension Engine {
+    /// Counts the retained orders from before `time` that are neither held nor known to be imported.
+    package func countLiveOrders(before time: Int64, except held: inout HeldOrders) -> Int {
+        var count = 0
+        for ordinal in 0..<table.count {
+            let entries: [Entry] = reducedBody(of: ordinal, without: &held)?.entries ?? []
+            let imported = Set(
+                entries.filter { $0.kind == .orderState && $0.flags.contains(.exportTime) }.map(\.orderTag))
+            for order in entries where order.kind == .order && !order.isFullyRefunded {
+                if order.time < time && !imported.contains(order.orderTag) { count += 1 }
+            }
+        }
+        return count
+    }
+
+    private func reducedBody(of ordinal: Int, without held: inout HeldOrders) -> MovedCustomer.Body? {
+        catchUpVersion(ordinal, table.row(ordinal))
+        takeEffects(nil)
+        guard var body = MovedCustomer(ordinal, of: self).body else { return nil }
+        held.remove(from: &body, of: table.withID(ordinal) { [UInt8]($0) })
+        return body
+    }
+
     /// Adds the orders of `old` that are not held, with their customers' attributes, and emits nothing. `admit` receives
     /// each such customer with the keys and the number of their orders. It returns their former ids, or nil to skip them.
     package func keepOrders(
         of old: Engine, except held: inout HeldOrders, admit: ([UInt8], _ keys: [UInt64], _ count: Int) -> [[UInt8]]?
     ) {
         for source in 0..<old.table.count {
-            old.catchUpVersion(source, old.table.row(source))
-            old.takeEffects(nil)
             let id = old.table.withID(source) { Array($0) }
-            guard var body = MovedCustomer(source, of: old).body else { continue }
-            held.remove(from: &body, of: id)
+            guard var body = old.reducedBody(of: source, without: &held) else { continue }
             let orders = body.entries.filter { $0.kind == .order }
             let times = orders.map(\.time) + (body.rolledUp.map { [$0.first, $0.last] } ?? [])
             guard let first = times.min(), let last = times.max(),
