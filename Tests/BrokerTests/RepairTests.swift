@@ -14,7 +14,8 @@ extension BrokerTests {
         private var hasBackupFolder = true
         private var maxErasures = 1
         private var deadLetterSuffix = ""
-        private let time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
+        private var emitFrom = "first-start"
+        private var time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
 
         init() throws {
             (fixture, files) = (try DaemonFixture("repair", partitions: 1), try TemporaryFolder())
@@ -22,7 +23,7 @@ extension BrokerTests {
         }
 
         private func configure(_ options: inout DaemonFixture.Options) {
-            (options.clock, options.emitFrom, options.snapshotEvery) = ("wall", "first-start", "1h")
+            (options.clock, options.emitFrom, options.snapshotEvery) = ("wall", emitFrom, "1h")
             options.properties[0...1] = [("session.timeout.ms", "3000"), ("heartbeat.interval.ms", "300")]
             options.inputYAML = """
                   - topic: \(fixture.inputs[0])
@@ -252,8 +253,12 @@ extension BrokerTests {
         /// The note of the rebuild is on another machine. The restore then marks no replaced input, like those of 0.4.0.
         @Test(arguments: [false, true]) func aRecountFindsTheOrdersOfAnInputReplacedWithoutATrace(restores: Bool) throws
         {
+            // The shop began five days ago, and Ann ordered two days later.
+            emitFrom = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-5 * 86_400))
+            time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-3 * 86_400))
             for number in 1...3 { try send(number, "ann") }
             try run()
+            emitFrom = "first-start"
             try fixture.cluster.delete(fixture.inputs[0])
             try fixture.cluster.create(fixture.inputs, partitions: 1)
             try send(4, "bo")
@@ -269,6 +274,15 @@ extension BrokerTests {
             let refusal = try rfmd("recount", status: 1)
             #expect(refusal.contains("3 orders that the inputs lack") && !refusal.contains("deleted: "), "\(refusal)")
             #expect(try rfmd("recount", "--keep-orders").contains("kept: 3 orders"))
+        }
+
+        /// Once `rfm.events` has been trimmed, nothing shows that the former mapping took the order from this input.
+        @Test func aRecountDropsAnOrderThatTheCorrectedMappingSkips() throws {
+            try send(1, "tester", "test")
+            try run()
+            try expire(fixture.outputs.events, before: drain())
+            isCorrected = true
+            #expect(try rfmd("recount").contains("deleted: the former state"))
         }
 
         /// The running daemon makes the recount wait after it has checked the inputs.

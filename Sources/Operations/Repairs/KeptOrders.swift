@@ -70,28 +70,44 @@ final class KeptOrders {
 
     /// Throws if the backup in `source` has live orders that the inputs lack. Offsets do not always show that an input
     /// was replaced: neither a restore by 0.4.0 nor a rebuild on another machine leaves a trace of it.
-    func requireNoneLost(in source: String, completeSince: Int64) throws {
-        // The keys of the oldest states cannot be compared.
-        guard manifest.shards.allSatisfy(\.record.genesis.hasFixedHashKey) else { return }
-        // If nothing has been read from today's inputs, no time is known from which they are complete.
-        let since: Int64 = completeSince == .min ? .max : completeSince
-        if try countLiveOrders(in: source, before: since) == 0 { return }
-        _ = try findHeldOrders(completeSince: since, includesImports: true)
-        let lost = try countLiveOrders(in: source, before: since)
+    ///
+    /// A corrected mapping may skip orders on purpose. So only those orders are evidence that were placed and last updated
+    /// while rfmd was running, but before `oldestRecord`, the time at which today's inputs begin.
+    func requireNoneLost(in source: String, oldestRecord: Int64?) throws {
+        let geneses = manifest.shards.map(\.record.genesis)
+        let starts: [Int64] = geneses.map { $0.emitFrom == Int64.min ? $0.createdAt : $0.emitFrom }
+        // The margin allows for a webhook that came late, and for a wrong time zone.
+        let end: Int64 = (oldestRecord ?? manifest.time) - CivilTime.millisecondsPerDay
+        // Without the fixed hash key, orders cannot be compared.
+        guard let start = starts.min(), start < end, geneses.allSatisfy(\.hasFixedHashKey) else { return }
+        if try countLiveOrders(in: source, during: start..<end) == 0 { return }
+        _ = try findHeldOrders(completeSince: oldestRecord)
+        let lost = try countLiveOrders(in: source, during: start..<end)
         if lost == 0 { return }
         throw UnacceptedLoss(
-            text: "the state has \(lost.counted("order")) that the inputs lack. "
+            text: "the state has at least \(lost.counted("order")) that the inputs lack. "
                 + "Use --keep-orders to keep such orders, or --accept-loss to continue anyway")
     }
 
-    private func countLiveOrders(in source: String, before time: Int64) throws -> Int {
+    /// Counts the orders of a period that are not held, and did not come from an import. Imports before 0.5.0 left no
+    /// mark, but they gave all orders of a file the same update time.
+    private func countLiveOrders(in source: String, during period: Range<Int64>) throws -> Int {
         let reader = try BackupReader(path: source)
-        var total = 0
+        var purchases = 0
+        var isLiveByUpdateTime: [Int64: Bool] = [:]
         while let section = try reader.next() {
             guard case .shard(let shard) = section else { continue }
-            total += try reader.engine(of: shard).countLiveOrders(before: time, except: &held)
+            try reader.engine(of: shard).forEachOrder(except: &held) { placedAt, updatedAt in
+                guard period.contains(updatedAt ?? placedAt) else { return }
+                if let updatedAt {
+                    let isShared = isLiveByUpdateTime[updatedAt] != nil
+                    isLiveByUpdateTime[updatedAt] = !isShared && period.contains(placedAt)
+                } else {
+                    purchases += 1
+                }
+            }
         }
-        return total
+        return purchases + isLiveByUpdateTime.values.count(where: { $0 })
     }
 
     /// Reports the result, after the last `keep`.
@@ -111,10 +127,7 @@ final class KeptOrders {
     ///
     /// It reads the inputs with both the new and the old mapping. For example, a corrected mapping may skip test orders
     /// that the old one counted. Those must go, and not be kept as if the inputs had lost them.
-    ///
-    /// `includesImports` adds the imports that `rfm.events` still has, because states before 0.5.0 do not mark them.
-    private func findHeldOrders(completeSince: Int64?, includesImports: Bool = false) throws(TextFailure) -> SaleLedger?
-    {
+    private func findHeldOrders(completeSince: Int64?) throws(TextFailure) -> SaleLedger? {
         var isReread = true
         let collector = EventCollector(
             backdatesImportedOrders: false,
@@ -142,8 +155,7 @@ final class KeptOrders {
                 var context = RecordContext(
                     input: index, key: record.key, timestamp: record.timestamp, wallTime: manifest.time)
                 context.readHeaders(live.reader.headers(of: record), mapping)
-                let isHeld = context.isBackfill ? includesImports : (record.timestamp ?? .min) >= since
-                guard isHeld else { return }
+                if context.isBackfill || record.timestamp ?? .min < since { return }
                 _ = applier.applyStandalone(record.value, context, isKeyed: false, collector: collector)
             }
         }

@@ -21,6 +21,8 @@ struct RecountInputs {
     let hasState: Bool
     /// The Kafka timestamp from which the inputs hold everything that the state has read, if there is one.
     private(set) var completeSince: Int64? = .min
+    /// The earliest Kafka timestamp among the first records of all inputs, unless they are empty.
+    private(set) var oldestRecord: Int64?
     /// True if the inputs hold every record that the state has read.
     var holdEverything: Bool { completeSince != nil && truncated.isEmpty }
     /// True if the state has read other topics than today's inputs, even if a restore or a rebuild lies in between.
@@ -79,6 +81,7 @@ struct RecountInputs {
                 completeSince = nil
             }
         }
+        if let oldest { oldestRecord = min(oldestRecord ?? oldest, oldest) }
         let held = oldest.map { "records since \(CivilTime.text($0))" } ?? "no records"
         let isTruncated = partitions.contains(where: \.isTruncated)
         // A recreated topic may have grown beyond the old offsets. It then shows by its first record, which is newer

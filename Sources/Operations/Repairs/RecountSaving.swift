@@ -79,8 +79,9 @@ struct RecountSaving {
             try orders.prepare(source.path, completeSince: inputs.completeSince, acceptsLoss: acceptsLoss)
             (backup.keepOrders, backup.keepIntakeRecord) = (orders.keep, orders.kept)
             backup.outlivesInputs = inputs.wereReplaced
-        } else if !acceptsLoss, let since = inputs.completeSince {
-            try KeptOrders(edited, source.manifest, live, erased).requireNoneLost(in: source.path, completeSince: since)
+        } else if !acceptsLoss && inputs.holdEverything {
+            try KeptOrders(edited, source.manifest, live, erased)
+                .requireNoneLost(in: source.path, oldestRecord: inputs.oldestRecord)
         }
         try StreamFile.write(path) { (sink) throws(TextFailure) in
             let writer = try BackupWriter(time: TrustedClock().now(), group: source.manifest.group, sink)

@@ -74,18 +74,20 @@ package struct HeldOrders {
 }
 
 extension Engine {
-    /// Counts the retained orders from before `time` that are neither held nor known to be imported.
-    package func countLiveOrders(before time: Int64, except held: inout HeldOrders) -> Int {
-        var count = 0
+    /// Calls `body` for each retained order that counts, and is neither held nor marked as imported. `updatedAt` is the
+    /// time of its newest update, or nil if it has had none.
+    package func forEachOrder(except held: inout HeldOrders, _ body: (_ placedAt: Int64, _ updatedAt: Int64?) -> Void) {
         for ordinal in 0..<table.count {
             let entries: [Entry] = reducedBody(of: ordinal, without: &held)?.entries ?? []
-            let imported = Set(
-                entries.filter { $0.kind == .orderState && $0.flags.contains(.exportTime) }.map(\.orderTag))
+            var updates: [UInt64: Entry] = [:]
+            for entry in entries where entry.kind == .orderState && entry.flags.contains(.latest) {
+                updates[entry.key] = entry
+            }
             for order in entries where order.kind == .order && !order.isFullyRefunded {
-                if order.time < time && !imported.contains(order.orderTag) { count += 1 }
+                let update = updates[order.key]
+                if update?.flags.contains(.exportTime) != true { body(order.time, update?.time) }
             }
         }
-        return count
     }
 
     private func reducedBody(of ordinal: Int, without held: inout HeldOrders) -> MovedCustomer.Body? {
