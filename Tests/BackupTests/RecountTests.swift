@@ -129,17 +129,17 @@ import Testing
         #expect(shop.subscriber.view["a"]?["tier"] == "bronze")
     }
 
-    /// Recounts on day 0.5, after which "a" waits for three orders. The inputs hold the only order of "b".
-    private func beginImportWait() throws {
-        play(orders("a", on: 0, 0.1, 0.2) + orders("b", on: 0.3), until: 0.5)
-        try shop.recount(on: 0.5)
+    /// Recounts, after which "a" waits for three orders. The inputs hold the only order of "b".
+    private func beginImportWait(on day: Double = 0.5) throws {
+        play(orders("a", on: 0, 0.1, 0.2) + orders("b", on: 0.3), until: day)
+        try shop.recount(on: day)
         let state: CatchUp? = shop.engine.catchUp
         let catchUp = try #require(state)
         var wait = ImportWait(patience: CatchUpShop.day)
-        wait.expected[Array("a".utf8).withUnsafeBytes(catchUp.key)] = .init(orders: 3, asOf: CatchUpShop.time(0.5))
+        wait.expected[Array("a".utf8).withUnsafeBytes(catchUp.key)] = .init(orders: 3, asOf: CatchUpShop.time(day))
         catchUp.importWait = wait
         try replay(orders("b", on: 0.3))
-        shop.endCatchUp(on: 0.5)
+        shop.endCatchUp(on: day)
         try shop.load(shop.snapshot())
     }
 
@@ -178,6 +178,15 @@ import Testing
         }
         let wanted: [[UInt8]] = isErased ? [] : [Array("a".utf8)]
         #expect(shards[0].awaitedIDs.isEmpty && shards[1].awaitedIDs == wanted)
+    }
+
+    /// The warning comes on day 4, and the win-back is due a day later.
+    @Test func aWinBackSurvivesARestoreDuringTheWaitForTheImport() throws {
+        try beginImportWait(on: 4.5)
+        shop.engine.beginCatchUp(restoredAt: CatchUpShop.time(4.6), isComplete: true)
+        shop.endCatchUp(on: 4.6)
+        try importOrders(of: "a", from: 0, 0.1, 0.2, on: 4.7)
+        #expect(news(until: 5.5).contains { $0.hasPrefix("a trialEntered win") })
     }
 
     @Test func onlyAMergeThatSubscribersMissedIsAnnounced() throws {

@@ -28,7 +28,7 @@ extension Engine {
         for step in playbookStates[ordinal].steps where !step.isAction { taken.insert(step.playbook) }
         // Only a clock that was ahead can have fired a trigger after the recount.
         return known.compactMap(\.wait).filter {
-            $0.since <= catchUp.publishedUpTo && taken.insert($0.playbook).inserted
+            $0.since <= catchUp.restoredAt && taken.insert($0.playbook).inserted
         }
     }
 
