@@ -42,7 +42,7 @@ extension RecordApplier {
             return .rejected(Rejection(.customerIDLength, field: Field.customerID.name))
         }
         let time = version.clockMode == .wall ? knownAt : record.time
-        if context.isBackfill { engine.holdDuringImport(customer, readAt: context.wallTime) }
+        if context.isBackfill { engine.holdDuringImport(customer, readAt: context.now) }
         let announcedAt = record.announcesUnknown ? knownAt : nil
         switch record.kind {
         case .erase:
