@@ -1,6 +1,7 @@
 // Tests that an order with a guest's own address is that guest's, whoever else uses the browser.
 import Config
 import Intake
+import Model
 import Testing
 import Worker
 
@@ -54,6 +55,17 @@ import Worker
         for result in try customers(calls, settings) { #expect(result == ["7 2 5000", "bea@example.org 1 2000"]) }
     }
 
+    @Test func aRefundReachesAGuestWhoseAddressHasBecomeAnAccount() throws {
+        let calls = [
+            login(7, "ann"), order(1, "ann", total: 10), order(2, "bea", total: 20),
+            call(#""type":"identify","messageId":"m","userId":"bea@example.org""#, by: "bea"),
+            order(2, nil, total: 5, event: "Order Refunded"),
+        ]
+        for result in try customers(calls, "identity: {}") {
+            #expect(result == ["7 1 1000", "bea@example.org 1 1500"])
+        }
+    }
+
     @Test func aRecountAfterTheMembersErasureKeepsOnlyTheGuestsOrders() throws {
         let calls = [login(7, "ann"), order(1, "ann", total: 10), order(2, "bea", total: 20)]
         let first = try read(calls + [call(#""type":"delete","userId":"7""#, by: nil)])
@@ -67,6 +79,7 @@ import Worker
         #expect(entries.map { String(decoding: $0.id, as: UTF8.self) } == ["tablet", "7", "cy@example.org"])
         for entry in entries {
             #expect(entry.addresses.isEmpty)
+            #expect(entry.firstBuyer != Digest(of: Array("bea@example.org".utf8)))
             #expect(AddressBook.Entry(fields: entry.fields) == entry)
         }
     }

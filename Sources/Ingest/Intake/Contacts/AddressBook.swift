@@ -11,9 +11,11 @@ package struct AddressBook: Sendable {
         package var isAccount: Bool
         /// True if the id has given an address in an anonymous call.
         package var isBrowser = false
+        /// True if the id is an address that has ordered in somebody else's browser.
+        package var isGuest = false
         /// The digests of the addresses in a tracker's calls that were signed in as this id, the newest last.
         package var logins: [Digest] = []
-        /// The digest of the first address with which a tracker has reported an anonymous order for this id.
+        /// The salted digest of the first address with which a tracker has reported an anonymous order for this id.
         package var firstBuyer: Digest?
 
         package init(id: [UInt8], addresses: [[UInt8]] = [], isAccount: Bool = false) {
@@ -60,6 +62,7 @@ extension AddressBook.Entry {
     package var fields: [[UInt8]] {
         var words = [isAccount ? "account" : "id"]
         if isBrowser { words.append("browser") }
+        if isGuest { words.append("guest") }
         if let firstBuyer { words.append("buyer=\(firstBuyer)") }
         words += logins.map { "login=\($0)" }
         let marks: [[UInt8]] = words.map { Array($0.utf8) }
@@ -72,6 +75,8 @@ extension AddressBook.Entry {
         for field in fields[2...] {
             if field.elementsEqual("browser".utf8) {
                 isBrowser = true
+            } else if field.elementsEqual("guest".utf8) {
+                isGuest = true
             } else if let buyer = Self.digest(in: field, after: "buyer=") {
                 firstBuyer = buyer
             } else if let login = Self.digest(in: field, after: "login=") {

@@ -1,14 +1,20 @@
 // Keeps the people who share a browser apart by the email addresses in a tracker's calls, and joins a guest to the
-// account with their address (docs/visitors.md, "Orders of guests"). It notes addresses only as digests, because a
-// person's erasure does not reach a browser that is somebody else's.
+// account with their address (docs/visitors.md, "Orders of guests"). An account's addresses are erased with it.
 import Model
 
+extension Digest {
+    /// Salts an address's digest for what is noted about a browser, which the person's erasure may not reach.
+    func salted(with browser: [UInt8]) -> Digest {
+        Array(description.utf8).withUnsafeBytes { Digest(of: $0, salt: browser) }
+    }
+}
+
 extension CustomerRouter {
-    /// Returns the addresses of whoever holds a browser without an account, because they have ordered or refused in it.
+    /// Returns the salted addresses of whoever holds a browser because they have ordered or refused in it anonymously.
     func anonymousHolder(of browser: [UInt8]) -> [Digest] {
         guard let entry = book[browser], entry.isBrowser else { return [] }
         if let buyer = entry.firstBuyer { return [buyer] }
-        return refusals(of: entry.addresses).isEmpty ? [] : entry.addresses.map { Digest(of: $0) }
+        return refusals(of: entry.addresses).isEmpty ? [] : entry.addresses.map { Digest(of: $0).salted(with: browser) }
     }
 
     /// Returns a person's addresses, except for those from anonymous calls, which may be a stranger's.
@@ -20,20 +26,10 @@ extension CustomerRouter {
         return addresses.map { Digest(of: $0) } + entries.flatMap(\.logins)
     }
 
-    /// Returns true for an address that has ordered in somebody else's browser, unless it is an account's id.
-    func isGuest(_ id: [UInt8]) -> Bool {
-        guard let entry = book[id] else { return false }
-        return entry.firstBuyer == Digest(of: id) && entry.logins.isEmpty
-    }
-
     /// Returns true if any reading has found this guest in the browser. A recount cannot find that out again once the
     /// browser's holder is erased.
     func wasGuest(_ address: [UInt8], in browser: [UInt8]) -> Bool {
-        erased.declined[Self.visit(of: address, to: browser)] != nil
-    }
-
-    private static func visit(of address: [UInt8], to browser: [UInt8]) -> Digest {
-        Digest(of: address, seed: Digest(of: browser).low)
+        erased.declined[Digest(of: address).salted(with: browser)] != nil
     }
 
     /// Notes the caller's address. If a guest and an account both have it, the guest is linked to the account.
@@ -45,16 +41,19 @@ extension CustomerRouter {
         case .visitor: return
         case .buyer:
             entry.isBrowser = true
-            entry.firstBuyer = entry.firstBuyer ?? digest
+            entry.firstBuyer = entry.firstBuyer ?? digest.salted(with: caller.id)
         case .guest:
-            entry.firstBuyer = digest
-            if erasure != nil { decline(Self.visit(of: address, to: caller.namedID), nil) }
+            entry.isGuest = true
+            if erasure != nil { decline(digest.salted(with: caller.namedID), nil) }
         case .account:
             if entry.logins.contains(digest) { return }
             entry.logins = entry.logins.suffix(AddressBook.addressesPerID - 1) + [digest]
         }
         setBookEntry(entry, for: caller.id)
-        guard isGuest(address), aliases[address] == nil, event.customer.elementsEqual(caller.id) else { return }
+        // An address that has signed in is an account itself.
+        guard let guest = book[address], guest.isGuest, guest.logins.isEmpty, aliases[address] == nil,
+            event.customer.elementsEqual(caller.id)
+        else { return }
         let accounts = Set(book.accounts(with: digest).map(aliases.survivor))
         if accounts.count == 1, let account = accounts.first {
             link(address, to: account, event, at: time, now: now, emit)
@@ -67,7 +66,7 @@ extension CustomerRouter {
         let holder = anonymousHolder(of: browser)
         if holder.isEmpty { return false }
         let own = ownAddresses(of: caller.id)
-        if own.isEmpty || own.contains(where: holder.contains) { return false }
+        if own.isEmpty || own.contains(where: { holder.contains($0.salted(with: browser)) }) { return false }
         counts.refusedLinks += 1
         return true
     }
@@ -90,6 +89,7 @@ extension CustomerRouter {
         else { return false }
         var given = event.addresses
         if let address = event.caller?.address { given.append(address) }
-        return !given.isEmpty && !given.contains { Digest(of: $0) == buyer || entry.addresses.contains($0) }
+        return !given.isEmpty
+            && !given.contains { Digest(of: $0).salted(with: entry.id) == buyer || entry.addresses.contains($0) }
     }
 }

@@ -41,7 +41,7 @@ extension RecordMapper {
             !fields.bytes(stored).isPlaceholderCustomer
         {
             let buyer = Array(fields.bytes(stored))
-            if router.isGuest(buyer) || !earlierAddresses(of: buyer, as: .guest).isEmpty {
+            if router.book[buyer]?.isGuest == true || !earlierAddresses(of: buyer, as: .guest).isEmpty {
                 return Caller(kind: .guest, namedID: id, address: buyer, isInferred: address != buyer)
             }
             if !isSignedIn && address != buyer { return nil }
@@ -73,12 +73,13 @@ extension RecordMapper {
             return false
         }
         let known = addressesOfHolder(of: browser, router)
-        return !known.isEmpty && !known.contains(Digest(of: address))
+        return !known.isEmpty && !known.contains(Digest(of: address).salted(with: browser))
     }
 
     /// Returns the addresses of the browser's account. If it has none, they are those of its anonymous holder.
     private func addressesOfHolder(of browser: [UInt8], _ router: CustomerRouter) -> [Digest] {
-        let anonymous = router.anonymousHolder(of: browser) + earlierAddresses(of: browser, as: .buyer)
+        let buyers = earlierAddresses(of: browser, as: .buyer).map { $0.salted(with: browser) }
+        let anonymous = router.anonymousHolder(of: browser) + buyers
         var account = router.aliases.survivor(of: browser)
         if account == browser {
             let login = pendingEvents.first { $0.event.caller?.kind == .account && $0.event.also.contains(browser) }
@@ -86,7 +87,7 @@ extension RecordMapper {
             account = caller.id
         }
         let own = router.ownAddresses(of: account) + earlierAddresses(of: account, as: .account)
-        return own.isEmpty ? anonymous : own
+        return own.isEmpty ? anonymous : own.map { $0.salted(with: browser) }
     }
 
     /// Returns the addresses from an id's earlier calls in the current batch, which the router has not seen yet.
