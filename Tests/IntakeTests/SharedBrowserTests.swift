@@ -50,8 +50,13 @@ import Worker
         }
     }
 
-    @Test(arguments: settings) func anAccountWithoutAnAddressIsTakenForTheFirstBuyer(settings: String) throws {
-        let calls = [login(7, nil), order(1, "ann", total: 10), order(2, "bea", total: 20), order(3, "ann", total: 40)]
+    @Test(arguments: settings) func anAccountGetsItsOrdersOnceItGivesItsAddress(settings: String) throws {
+        let calls = [login(7, nil), order(1, "bea", total: 20), order(2, "ann", total: 10), login(7, "ANN")]
+        for result in try customers(calls, settings) { #expect(result == ["7 1 1000", "bea@example.org 1 2000"]) }
+    }
+
+    @Test(arguments: settings) func aBuyerWhoRegistersWithoutAnAddressStaysOneCustomer(settings: String) throws {
+        let calls = [order(1, "ann", total: 10), login(7, nil), order(2, "bea", total: 20), order(3, "ann", total: 40)]
         for result in try customers(calls, settings) { #expect(result == ["7 2 5000", "bea@example.org 1 2000"]) }
     }
 

@@ -72,22 +72,25 @@ extension RecordMapper {
         {
             return false
         }
-        let known = addressesOfHolder(of: browser, router)
-        return !known.isEmpty && !known.contains(Digest(of: address).salted(with: browser))
+        return addressesOfHolder(of: browser, router)?.contains(Digest(of: address).salted(with: browser)) == false
     }
 
-    /// Returns the addresses of the browser's account. If it has none, they are those of its anonymous holder.
-    private func addressesOfHolder(of browser: [UInt8], _ router: CustomerRouter) -> [Digest] {
+    /// Returns the salted addresses of the browser's account. If it has none, they are those that were given in the
+    /// browser before the login. Returns nil if the browser is nobody's yet.
+    private func addressesOfHolder(of browser: [UInt8], _ router: CustomerRouter) -> [Digest]? {
         let buyers = earlierAddresses(of: browser, as: .buyer).map { $0.salted(with: browser) }
         let anonymous = router.anonymousHolder(of: browser) + buyers
         var account = router.aliases.survivor(of: browser)
         if account == browser {
+            if !anonymous.isEmpty { return anonymous }
             let login = pendingEvents.first { $0.event.caller?.kind == .account && $0.event.also.contains(browser) }
-            guard anonymous.isEmpty, let caller = login?.event.caller else { return anonymous }
+            guard let caller = login?.event.caller else { return nil }
             account = caller.id
         }
         let own = router.ownAddresses(of: account) + earlierAddresses(of: account, as: .account)
-        return own.isEmpty ? anonymous : own.map { $0.salted(with: browser) }
+        if !own.isEmpty { return own.map { $0.salted(with: browser) } }
+        let given: [[UInt8]] = router.book[browser]?.addresses ?? []
+        return anonymous + given.map { Digest(of: $0).salted(with: browser) }
     }
 
     /// Returns the addresses from an id's earlier calls in the current batch, which the router has not seen yet.
