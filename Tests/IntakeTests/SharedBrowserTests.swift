@@ -71,6 +71,41 @@ import Worker
         }
     }
 
+    @Test(arguments: settings, [true, false])
+    func theCheckoutsAddressNamesTheGuest(settings: String, keepsTraits: Bool) throws {
+        var guests = order(2, keepsTraits ? "ann" : nil, total: 20)
+        guests.json = guests.json.replacing(#""total""#, with: #""email":"Bea@Example.org","total""#)
+        for result in try customers([login(7, "ann"), order(1, "ann", total: 10), guests], settings) {
+            #expect(result == ["7 1 1000", "bea@example.org 1 2000"])
+        }
+    }
+
+    @Test func aSaleThatTheShopReportsTooCountsOnceForTheGuest() throws {
+        let webhook = S.order(customer: 0, email: "bea@example.org")
+        let stories = S.permutations([login(7, "ann"), order(2502, "Bea", total: 38), webhook])
+        for result in try S().replay(stories) { #expect(result.customers == ["bea@example.org 1 4295"]) }
+    }
+
+    @Test func otherTrackersKeepGuestsApartToo() throws {
+        func check(_ format: String, _ members: String, member: String, guest: String) throws {
+            let records = [("ann", member), ("bea", guest)].map { name, ids in
+                S.Record(topic: "web", json: "{\(ids),\(members)}".replacing("NAME", with: name))
+            }
+            let results = try S(inputs: ["{ topic: web, format: \(format) }"]).replay([records])
+            #expect(results[0].customers == ["7 1 500", "bea@example.org 1 500"], "\(format)")
+        }
+        try check(
+            "sensors",
+            #""type":"track","event":"PayOrder","_track_id":1,"time":\#(S.start)000,"anonymous_id":"tablet","#
+                + #""properties":{"order_id":"NAME","pay_amount":5,"email":"NAME@example.org"}"#,
+            member: #""distinct_id":"7","login_id":"7""#, guest: #""distinct_id":"tablet""#)
+        try check(
+            "native, fields: { anonymous: /anonymous }",
+            #""type":"purchase","event_id":"NAME","order_id":"NAME","amount":"5","occurred_at":"\#(S.time(0))","#
+                + #""attributes":{"email":"NAME@example.org"}"#,
+            member: #""customer_id":"7","also":["tablet"]"#, guest: #""customer_id":"tablet","anonymous":true"#)
+    }
+
     @Test func aRecountAfterTheMembersErasureKeepsOnlyTheGuestsOrders() throws {
         let calls = [login(7, "ann"), order(1, "ann", total: 10), order(2, "bea", total: 20)]
         let first = try read(calls + [call(#""type":"delete","userId":"7""#, by: nil)])

@@ -35,8 +35,6 @@ events:
     when: { /event: ["$PlanMsg*", "$PlanAudience*", "$Journey*"] }
   - type: purchase
     when: { /event: [PayOrder, 支付订单] }
-    fields:
-      attributes: { email: /properties/email }
   - type: refund
     when: { /event: [RefundOrder, 退款成功] }
     fields:

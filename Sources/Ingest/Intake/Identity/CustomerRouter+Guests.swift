@@ -34,7 +34,7 @@ extension CustomerRouter {
 
     /// Notes the caller's address. If a guest and an account both have it, the guest is linked to the account.
     func noteCaller(of event: RecordMapper.Event, at time: Int64, now: Int64, _ emit: (Output) -> Void) {
-        guard let caller = event.caller, let address = caller.address, !caller.isInferred else { return }
+        guard let caller = event.caller, let address = caller.address, event.kind != .refund else { return }
         let digest = Digest(of: address)
         var entry = book[caller.id] ?? AddressBook.Entry(id: caller.id)
         switch caller.kind {

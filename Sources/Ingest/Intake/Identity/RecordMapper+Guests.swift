@@ -20,8 +20,8 @@ struct Caller {
     /// The customer id in the record.
     var namedID: [UInt8]
     var address: [UInt8]?
-    /// True if the guest is known from the order's first record, and this one lacks their address.
-    var isInferred = false
+    /// False if the call's traits may be those of somebody else than the guest.
+    var ownsTraits = true
 
     var id: [UInt8] { kind == .guest ? address ?? namedID : namedID }
     var addressDigest: Digest? { address.map { Digest(of: $0) } }
@@ -35,21 +35,30 @@ extension RecordMapper {
         else { return nil }
         let id = Array(fields.bytes(named))
         let isSignedIn = !isAnonymous(named, by: marks, rule)
-        let address = router.usableAddresses(fields.customerIDs(rule.portrait.addresses, rule)).first
+        let inTraits = router.usableAddresses(fields.customerIDs(rule.portrait.addresses, rule)).first
+        let atCheckout = router.usableAddresses(fields.customerIDs(rule.portrait.checkoutAddresses, rule)).first
+        // A browser may keep the traits of its previous user.
+        let address = atCheckout ?? inTraits
         // A refund or a repeat follows its order, whoever uses the browser by now.
         if !isSignedIn || rule.kind == .refund, let order, let stored = owner(of: order, isProvisional: false),
             !fields.bytes(stored).isPlaceholderCustomer
         {
             let buyer = Array(fields.bytes(stored))
             if router.book[buyer]?.isGuest == true || !earlierAddresses(of: buyer, as: .guest).isEmpty {
-                return Caller(kind: .guest, namedID: id, address: buyer, isInferred: address != buyer)
+                return Caller(kind: .guest, namedID: id, address: buyer, ownsTraits: (inTraits ?? address) == buyer)
             }
             if !isSignedIn && address != buyer { return nil }
         }
-        if isSignedIn { return router.isStaff(id) ? nil : Caller(kind: .account, namedID: id, address: address) }
+        if isSignedIn {
+            // An account may order for somebody else, so the checkout's address only stands in for an unknown one.
+            let standIn = atCheckout != nil && router.ownAddresses(of: id).isEmpty ? atCheckout : nil
+            return router.isStaff(id) ? nil : Caller(kind: .account, namedID: id, address: inTraits ?? standIn)
+        }
         guard let address else { return nil }
         if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
-        if isGuest(address, in: id, rule, router) { return Caller(kind: .guest, namedID: id, address: address) }
+        if isGuest(address, in: id, rule, router) {
+            return Caller(kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address)
+        }
         return rule.kind == .refund ? nil : Caller(kind: .buyer, namedID: id, address: address)
     }
 

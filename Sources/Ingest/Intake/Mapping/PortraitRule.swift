@@ -35,6 +35,8 @@ struct PortraitRule: Sendable {
     private(set) var action: [SourceMapping.Source] = []
     /// Where the record may have the customer's email address, whether or not `email` is declared.
     private(set) var addresses: [SourceMapping.Source] = []
+    /// Where an order's own properties may have the address that was given at the checkout.
+    private(set) var checkoutAddresses: [SourceMapping.Source] = []
 
     init(_ event: SourceMapping.Event, _ schema: PortraitSchema) {
         typealias Target = SourceMapping.PortraitSource.Target
@@ -54,6 +56,7 @@ struct PortraitRule: Sendable {
         let contacts = attributes.filter { $0.type == .contact && $0.name != "email" }
         addresses = sources("email", .attribute("email"), .anyAttribute) + contacts.flatMap(\.sources)
         if event.kind == .purchase || event.kind == .order {
+            checkoutAddresses = sources("email", .dimension("email"), .anyDimension)
             dimensions = schema.dimensions.map { Entry(name: $0, sources: sources($0, .dimension($0), .anyDimension)) }
         }
         if event.kind == .click && !schema.actions.isEmpty {

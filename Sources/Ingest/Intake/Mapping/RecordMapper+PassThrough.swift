@@ -22,6 +22,7 @@ extension RecordMapper {
         let (kind, customer, time) = (direct.event.kind, direct.event.customer, direct.event.occurredAt)
         guard time <= latestEventTime, !fields.isIgnored(customer),
             kind == .click || mapping.sales?.hasOtherSources != true,
+            kind == .click || !mapping.isTracker || mapping.identity == nil,  // It may be a guest's.
             router?.onlyForwards(customer, mayBeOrder: kind != .click) == true,
             kind == .click || kind.concernsOrder && (try? keepOwner(direct, latestUpdateTime: latestUpdateTime)) == true
         else { return nil }

@@ -405,7 +405,7 @@ package final class RecordMapper {
             rule, order, customer, amounts, status: status, eventID: eventID, occurredAt: occurredAt,
             updatedAt: updatedAt)
         if let caller { attach(caller, to: &event, order, customer) }
-        let describesGuest = caller?.kind == .guest && caller?.isInferred == false
+        let describesGuest = caller?.kind == .guest && caller?.ownsTraits == true
         let hasPortrait = status != "pending" && (!isOverruled || describesGuest)
         if let order, let former = latest?.former {
             let removal = removal(
