@@ -294,6 +294,16 @@ import Testing
         #expect(try result(Self.call(#""marketing":false"#), Self.link) == "refused")
     }
 
+    /// RudderStack repeats the traits in every call, including those that are no event for rfmd.
+    @Test(arguments: [(bea, "granted"), (ann, "refused")])
+    func anAnonymousPageViewRefusesOnlyItsAddress(address: String, expected: String) throws {
+        let page = Self.call(#""email":"\#(address)","marketing":false"#, type: #""type":"page""#)
+        let bea = Self.agreedAccount.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
+        let records = [Self.agreedAccount, bea, Self.link, page]
+        #expect(try consents("rudderstack", records).last == expected)
+        #expect(try consents(of: "8", "rudderstack", records).last != expected)
+    }
+
     @Test func aGuestKeepsTheGrantOfTheirOrder() throws {
         #expect(try consents(of: Self.bea, "rudderstack", [Self.login, Self.purchase]) == ["granted"])
         let stranger = Self.call(#""email":"\#(Self.ann)","marketing":false"#)

@@ -72,6 +72,16 @@ extension RecordMapper {
         }
     }
 
+    /// Returns true if the current item is an anonymous call in a browser whose holder has only other addresses.
+    func isStranger(with addresses: [[UInt8]], _ rule: MappingRule) -> Bool {
+        guard mapping.isTracker, !addresses.isEmpty, let router, let named = try? fields.identifier(rule, .customerID),
+            isAnonymous(named, by: rule.anonymousCaller, rule)
+        else { return false }
+        let browser = Array(fields.bytes(named))
+        let known = addressesOfHolder(of: browser, router) ?? []
+        return !known.isEmpty && !addresses.contains { known.contains(Digest(of: $0).salted(with: browser)) }
+    }
+
     private func isGuest(_ address: [UInt8], in browser: [UInt8], _ rule: MappingRule, _ router: CustomerRouter) -> Bool
     {
         if router.wasGuest(address, in: browser) { return true }

@@ -29,7 +29,8 @@ extension RecordMapper {
                 events[position].addresses = addresses
                 continue
             }
-            let named = (try? fields.identifier(rule, .customerID)).map { Array(fields.bytes($0)) }
+            var named = (try? fields.identifier(rule, .customerID)).map { Array(fields.bytes($0)) }
+            if isStranger(with: addresses, rule) { named = nil }
             guard let customer = named ?? addresses.first, customer.count <= Limits.customerIDBytes else { continue }
             var event = Event(isUnsubscribe ? .feedback : .order, index: index, isBackfill: isBackfill)
             event.time = (try? fields.time(rule, .occurredAt)).flatMap { $0 <= view.record.latestEventTime ? $0 : nil }
