@@ -139,6 +139,14 @@ class WooShop:
             self.report_order(person, sale)
         return sale
 
+    def buy_in_browser_of(self, lender: Buyer, guest: Buyer) -> None:
+        """The guest pays by transfer. The tracker reports that with the lender's cookie and the guest's address."""
+        sale = self.pay_by_transfer(guest)
+        self.webhooks.segment(
+            "track", sale.placed, event="Order Completed", anonymousId=f"cookie-{lender.number}",
+            context={"traits": {"email": guest.email.title()}},
+            properties={"order_id": str(sale.number), "total": sale.total / 100, "currency": "EUR"})
+
     def renew(self, person: Buyer) -> Sale:
         """Only Stripe reports it. It gives a subscriber's address once, when it creates their customer."""
         if all(sale.method != "subscription" for sale in person.orders):

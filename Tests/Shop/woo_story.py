@@ -262,8 +262,9 @@ class Story:
         self.return_in_time(self.late)
         shop.close_dispute(*self.disputed[1], "won")
         shop.renew(self.subscribers[0])
+        shop.buy_in_browser_of(self.late["lends the browser"], shop.person("borrows a browser", "guest"))
         self.deliver()
-        # Stripe's charges stand in for the orders, so only the bank transfers are missing.
+        # Stripe's charges and the tracker stand in for the orders, so only two bank transfers are missing.
         known, unreported = copy.copy(self.ledger), [self.late["pays by transfer"], self.late["guest pays by transfer"]]
         known.people = [person for person in known.people if person not in unreported]
         Audit(site, known, self.audit.patience).only(state_checks.purchases)
