@@ -1,5 +1,6 @@
 // Finds out for a running service whether the backups work. `backup.folder` may be a network share, on which every call
 // blocks while its server is away. So only a thread that can be abandoned touches it.
+import Disk
 import Glibc
 import Model
 import Reporting
@@ -110,20 +111,10 @@ package final class BackupWatch: Sendable {
     /// Backups may stay beside the data, as they do at first. But a folder is meant to be on another disk if it has been
     /// there before, or if it is where disks are mounted while the data is not.
     private func isUnmounted() -> Bool {
-        guard let path = folder.path, let disk = Self.disk(of: path), let own = Self.disk(of: stateFolder) else {
-            return false
-        }
+        guard let path = folder.path, let isSameDisk = Folder.isSameDisk(path, stateFolder) else { return false }
         let wasElsewhere = folder.otherDisk.text == path
-        if disk != own && !wasElsewhere { folder.otherDisk.write(path) }
+        if !isSameDisk && !wasElsewhere { folder.otherDisk.write(path) }
         let isAtMountPoint = ["/mnt/", "/media/"].contains { path.hasPrefix($0) && !stateFolder.hasPrefix($0) }
-        return disk == own && (wasElsewhere || isAtMountPoint)
-    }
-
-    /// A folder that does not exist would be created on the disk of its parent.
-    private static func disk(of path: String) -> dev_t? {
-        var status = stat()
-        if stat(path.isEmpty ? "/" : path, &status) == 0 { return status.st_dev }
-        guard errno == ENOENT, let slash = path.lastIndex(of: "/") else { return nil }
-        return disk(of: String(path[..<slash]))
+        return isSameDisk && (wasElsewhere || isAtMountPoint)
     }
 }

@@ -1,4 +1,4 @@
-// Creates folders so that they survive a power cut, and measures the space that is left for them.
+// Creates folders so that they survive a power cut, and finds their disk and the space that is left on it.
 import Glibc
 
 package enum Folder {
@@ -18,5 +18,19 @@ package enum Folder {
     package static func freeBytes(at path: String) -> Int64? {
         var status = statvfs()
         return statvfs(path, &status) == 0 ? Int64(status.f_bavail * status.f_frsize) : nil
+    }
+
+    /// Returns nil if the disk of either folder is unknown.
+    package static func isSameDisk(_ one: String, _ other: String) -> Bool? {
+        guard let first = disk(of: one), let second = disk(of: other) else { return nil }
+        return first == second
+    }
+
+    /// A folder that does not exist would be created on the disk of its parent.
+    private static func disk(of path: String) -> dev_t? {
+        var status = stat()
+        if stat(path.isEmpty ? "/" : path, &status) == 0 { return status.st_dev }
+        guard errno == ENOENT, let slash = path.lastIndex(of: "/") else { return nil }
+        return disk(of: String(path[..<slash]))
     }
 }

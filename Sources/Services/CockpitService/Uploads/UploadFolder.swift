@@ -41,9 +41,7 @@ struct UploadFolder: Sendable {
     /// How many bytes the import may unpack to its temporary files. Only the shop's own disk needs the reserve.
     var unpackLimit: Int {
         let temporary = TemporaryStorage.folder
-        var (own, other) = (stat(), stat())
-        let isOtherDisk = stat(path, &own) == 0 && stat(temporary, &other) == 0 && own.st_dev != other.st_dev
-        let reserve = isOtherDisk ? 0 : Self.reserveBytes
+        let reserve = Folder.isSameDisk(path, temporary) == false ? 0 : Self.reserveBytes
         let room = Folder.freeBytes(at: temporary).map { Int($0 - reserve) } ?? .max
         return max(1, min(room, Limits.uploadUnpackedBytes))
     }
