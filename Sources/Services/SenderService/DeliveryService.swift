@@ -84,7 +84,7 @@ package final class DeliveryService: Sendable {
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger, clock: clock) }
         hasBackups = configuration.settings.backup.folder != nil
         versions = VersionsWatch(configuration, client, logger)
-        orphanWatch = OrphanWatch(configuration, client, logger)
+        orphanWatch = OrphanWatch(configuration, client, logger, clock: clock)
         actionsTopic = configuration.outputs.actions
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)

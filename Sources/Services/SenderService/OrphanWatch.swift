@@ -26,11 +26,10 @@ final class OrphanWatch: Sendable {
     /// The wait after a failure, in ms.
     private static let retryDelay: Int64 = 10_000
 
-    init(_ configuration: Configuration, _ client: any Brokers, _ logger: Logger) {
+    init(_ configuration: Configuration, _ client: any Brokers, _ logger: Logger, clock: TrustedClock) {
         (folder, actionsTopic) = (configuration.settings.deliver.folder.value, configuration.outputs.actions)
         (allowsEditing, hasErasure) = (configuration.settings.cockpit.allowsEditing, configuration.erasure != nil)
-        (self.client, self.logger) = (client, logger)
-        clock = TrustedClock(known: KnownTime(configuration.settings))
+        (self.client, self.logger, self.clock) = (client, logger, clock)
     }
 
     /// Starts the feeds that are missing. `owned` has the names whose queues a destination uses, and `running` has the
