@@ -71,9 +71,7 @@ package struct CommittedRules: Sendable {
         let next = LiveConfiguration(file).edited(by: published).compiled
         for version in versions {
             guard let rules = try? version.ruleset() else { continue }
-            let reason =
-                VersionCompatibility.problem(of: next, after: (version, rules))
-                ?? published.problem(of: next, after: version.fit)
+            let reason = VersionCompatibility.problem(of: next, after: (version, rules), published: published)
             if let reason { return reason }
         }
         return file.problem(withEdits: published) ?? droppedCampaigns

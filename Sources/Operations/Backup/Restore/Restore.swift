@@ -99,9 +99,8 @@ package final class Restore {
             try require(condition, "the configuration does not fit the backup: \(problem)")
         }
         for shard in backup.shards where shard.record.clock != nil {
-            let problem =
-                VersionCompatibility.problem(of: next, after: (shard.version, try shard.version.ruleset()))
-                ?? published.problem(of: next, after: shard.version.fit)
+            let problem = VersionCompatibility.problem(
+                of: next, after: (shard.version, try shard.version.ruleset()), published: published)
             try check(problem == nil, problem ?? "")
         }
         try check(

@@ -19,9 +19,8 @@ extension Shard {
         // customers.
         let hasCustomers = engine.customerCount > 0 || replayQueue.last?.clock != nil
         guard hasCustomers, let previous = versions[lastVersion] else { return }
-        let problem =
-            VersionCompatibility.problem(of: (next.version, next.rules), after: (previous.version, previous.rules))
-            ?? versions.published?.problem(of: (next.version, next.rules), after: previous.version.fit)
+        let problem = VersionCompatibility.problem(
+            of: (next.version, next.rules), after: (previous.version, previous.rules), published: versions.published)
         if let problem { throw .misconfigured(problem) }
     }
 

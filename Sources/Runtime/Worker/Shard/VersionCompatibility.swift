@@ -14,8 +14,10 @@ package enum VersionCompatibility {
         + "order shared by two merged customers would be counted twice. Run 'rfmd recount', or remove 'identity'"
 
     /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are
-    /// compatible.
-    package static func problem(of next: CompiledVersion, after previous: CompiledVersion) -> String? {
+    /// compatible. With `published`, the new rules must also find the statistics that they need in a fit.
+    package static func problem(
+        of next: CompiledVersion, after previous: CompiledVersion, published: PublishedState? = nil
+    ) -> String? {
         let (old, new) = (previous.version.money.currency, next.version.money.currency)
         if old != new {
             return
@@ -34,6 +36,6 @@ package enum VersionCompatibility {
                     + Worker.resetInstructions
             }
         }
-        return nil
+        return published?.problem(of: next, after: previous.version.fit)
     }
 }
