@@ -35,6 +35,9 @@ package struct LocalLog: Brokers {
     /// The path of the log's main file. SQLite keeps two more files whose names begin with it.
     package var path: String { dataFolder.logPath }
 
+    /// False until `create` has run, and for a user who cannot see the file.
+    package var exists: Bool { access(path, F_OK) == 0 }
+
     /// Why the log cannot store new input, if it cannot.
     package var problem: String? {
         do { return try open().problem } catch { return error.text }

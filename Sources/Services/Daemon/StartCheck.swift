@@ -25,7 +25,7 @@ package enum StartCheck {
     package static func run(_ configuration: Configuration, createsInputs: Bool = false) -> StartCheck {
         let kafka = configuration.settings.kafka
         if !kafka.unreadCredentials.isEmpty { return .unavailable("only the service can read the credentials") }
-        if let log = configuration.localLog(), access(log.path, F_OK) != 0 { return .passed(warnings: []) }
+        if configuration.localLog()?.exists == false { return .passed(warnings: []) }
         if let reason = BrokerProbe.failure(kafka.bootstrap) { return .unavailable("\(kafka.bootstrap): \(reason)") }
         let client = configuration.brokers(instance: "validate")
         let admin: any TopicAdmin

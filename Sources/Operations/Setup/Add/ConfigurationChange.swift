@@ -133,7 +133,7 @@ final class ConfigurationChange {
     /// Loads the edited text, and refuses a change that the shop's state rules out, such as another currency.
     func validate() throws -> Configuration {
         let next = try load()
-        let hasLog = before.localLog().map { access($0.path, F_OK) == 0 } == true
+        let hasLog = before.localLog()?.exists == true
         // Only --set can make such a change.
         guard !request.assignments.isEmpty, hasLog || caller.isInstalled(before) else { return next }
         var problem =

@@ -1,7 +1,6 @@
 // `rfmd add source`: an input, its topic, its route with a secret, and the settings that its records need.
 import Config
 import Delivery
-import Glibc
 import Import
 import LocalLog
 import Model
@@ -180,7 +179,7 @@ struct SourceAddition {
     private func createTopic(partitions: Int32, _ configuration: Configuration) throws {
         if let log = configuration.localLog() {
             // The first start creates the log, with all of its inputs.
-            if access(log.path, F_OK) != 0 { return }
+            if !log.exists { return }
             do { return try configuration.prepareDataFolder() } catch { throw TextFailure(text: error.text) }
         }
         if let reason = BrokerProbe.failure(configuration.settings.kafka.bootstrap) {
