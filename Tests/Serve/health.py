@@ -45,7 +45,7 @@ def test_a_failed_backup_is_a_problem_until_one_succeeds(shop: Shop) -> None:
         backup={"folder": str(obstacle / "rfmd")}, cockpit=shop.settings["cockpit"] | {"alerts": True},
         destinations=[shop.destination("chat", chat, events=["alerts"])])
     shop.fast_forward("the backup", lambda: "job_failed" in shop.log)
-    await_health(shop, "backup_failed", "the last nightly backup failed", str(obstacle), "run 'rfmd backup'")
+    await_health(shop, "backup_failed", "the last backup failed", str(obstacle), "run 'rfmd backup'")
     raised = await_alerts(1)["data"]
     expect((raised["alert"], raised["problem"]), ("problem", "backup_failed"))
     expect_words(raised["remedy"], "rfmd backup")
@@ -56,6 +56,17 @@ def test_a_failed_backup_is_a_problem_until_one_succeeds(shop: Shop) -> None:
     shop.rfmd("backup")
     await_health(shop, None)
     expect(await_alerts(2)["id"], raised["episode"] + "-resolved")
+
+
+def test_a_failed_manual_backup_is_a_problem_unless_it_names_a_file(shop: Shop) -> None:
+    obstacle = shop.folder / "backups"
+    obstacle.touch()
+    shop.start(backup={"folder": str(obstacle / "rfmd")})
+    shop.rfmd(f"backup {obstacle}/copy.rfmbackup", status=1)
+    assert "copy.rfmbackup" not in shop.rfmd("status")
+    shop.rfmd("backup", status=1)
+    # Waiting for the problem would let the nightly backup raise it.
+    expect_words(shop.rfmd("status"), "backup failed", str(obstacle))
 
 
 def test_a_backup_disk_that_is_no_longer_mounted(shop: Shop) -> None:

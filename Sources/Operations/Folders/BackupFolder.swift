@@ -18,7 +18,7 @@ package struct BackupFolder: Sendable {
     /// An empty file whose modification time is that of the last recount. It shows that a start without state is
     /// intended.
     private var recountMarker: NoteFile { note("last-recount") }
-    /// Holds why the last scheduled backup failed, until a backup into the folder succeeds.
+    /// Holds why the last backup into the folder failed, until one succeeds.
     package var failure: NoteFile { note("backup-failure") }
     /// Holds the folder's path once it has been seen on another disk than the state.
     var otherDisk: NoteFile { note("backup-disk") }

@@ -100,7 +100,7 @@ package final class BackupWatch: Sendable {
         }
         if let failure = findings.failure {
             let remedy = "fix the cause, and run 'rfmd backup'"
-            return HealthProblem(.backupFailed, "the last nightly backup failed (\(failure))", remedy: remedy)
+            return HealthProblem(.backupFailed, "the last backup failed (\(failure))", remedy: remedy)
         }
         guard now - (findings.lastSuccess ?? startedAt) > Self.maxAgeHours * 3_600_000 else { return nil }
         let text = "no backup has been made for more than \(Self.maxAgeHours) hours"

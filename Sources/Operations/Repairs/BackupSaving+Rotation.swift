@@ -11,7 +11,7 @@ extension BackupSaving {
     /// Returns the backup and why old ones could not be deleted, or nil if there is no folder. `load` reads the whole
     /// configuration, which may fail for a secret that `settings` does not need.
     package func saveAndRotate(
-        _ settings: Settings, isScheduled: Bool, load: () throws -> Configuration, warn: (String) -> Void
+        _ settings: Settings, load: () throws -> Configuration, warn: (String) -> Void
     ) throws -> (saved: Saved, problems: [String])? {
         let (folder, now) = (BackupFolder(settings), TrustedClock().now())
         let heldAt = KnownTime(settings).holding(now)
@@ -30,14 +30,13 @@ extension BackupSaving {
             let saved = try save(configuration, isLenient: hasLostJournal(configuration))
             if saved.manifest.omissions.isEmpty {
                 folder.failure.remove()
-            } else if isScheduled {
+            } else {
                 folder.failure.write("it is incomplete: \(saved.manifest.omissions.joined(separator: "; "))")
             }
             return (saved, folder.rotate(now: now))
         } catch {
             // Everybody may read the health, and the errors of a configuration quote its lines.
-            let reason = error is SettingsProblems ? "'rfmd validate' shows why" : failureText(error)
-            if isScheduled { folder.failure.write(reason) }
+            folder.failure.write(error is SettingsProblems ? "'rfmd validate' shows why" : failureText(error))
             throw error
         }
     }

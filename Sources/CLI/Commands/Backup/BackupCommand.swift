@@ -32,7 +32,7 @@ enum BackupCommand {
             try invocation.requireConfigurationFile()
             configuration = try Configuration.load(invocation.configPath, usesTopics: false)
             let result = try BackupSaving(.terminal).saveAndRotate(
-                configuration.settings, isScheduled: isScheduled, load: { try invocation.configuration() },
+                configuration.settings, load: { try invocation.configuration() },
                 warn: { printError("rfmd backup: \($0)\n") })
             guard let result else {
                 if isScheduled { return }
