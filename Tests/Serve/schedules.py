@@ -82,3 +82,15 @@ def test_erasure_reaches_the_topics_that_are_no_longer_in_use(shop: Shop) -> Non
     shop.stop()
     shop.start(erasure={"within": "1m"})
     erase_in_time(shop)
+
+
+def test_erasure_reaches_an_input_with_the_name_of_the_profiles(shop: Shop) -> None:
+    shop.use_clock()
+    route = shop.route | {"path": "/people", "topic": "rfm.profiles"}
+    shop.start(
+        inputs=shop.settings["inputs"] + [{"topic": "rfm.profiles"}], erasure={"within": "1m"},
+        receive=shop.settings["receive"] | {"routes": [shop.route, route]}, snapshots={"every": "1s"})
+    order = {"type": "purchase", "event_id": "e1", "customer_id": ID, "amount": "5", "occurred_at": now()}
+    expect(shop.post(order, "/people"), 200)
+    shop.wait_for("the person's event", lambda: (ID, "first") in shop.crm.moves())
+    erase_in_time(shop)

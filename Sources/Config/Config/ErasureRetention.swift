@@ -29,9 +29,7 @@ package struct ErasureRetention: Sendable {
         let snapshots = configuration.settings.snapshots
         self.policy = policy
         outputs = configuration.outputs
-        // The embedded log also looks after a topic of profiles that were turned off.
-        let hasProfiles = configuration.version.writesProfiles || configuration.settings.ownsAllTopics
-        compacted = [outputs.intake] + (hasProfiles ? [outputs.profiles] : [])
+        compacted = [outputs.intake] + (configuration.version.writesProfiles ? [outputs.profiles] : [])
         bootstrap = configuration.settings.kafka.bootstrap
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
     }
@@ -40,11 +38,11 @@ package struct ErasureRetention: Sendable {
     private var recordRetention: Int64 { min(14 * CivilTime.millisecondsPerDay, policy.within / 2) }
 
     /// Returns the settings for one of rfmd's own topics. The result is empty for topics that hold no ids.
-    private func settings(of topic: String) -> [(String, String)] {
+    private func settings(of topic: String, isCompacted: Bool) -> [(String, String)] {
         if outputs.withoutIDs.contains(topic) { return [] }
         let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
         var values: [(String, Int64)] = [("segment.ms", topic == outputs.intake ? min(period, 3_600_000) : period)]
-        if compacted.contains(topic) {
+        if isCompacted {
             values.append(("max.compaction.lag.ms", period))
             values.append(("delete.retention.ms", min(period, day)))
         } else if topic != outputs.events {
@@ -55,7 +53,9 @@ package struct ErasureRetention: Sendable {
     }
 
     package func applied(to topic: TopicSpecification) -> TopicSpecification {
-        let added = settings(of: topic.name)
+        // The name does not decide, because an input may have the name of the profiles while those are off.
+        let isCompacted = topic.configuration.contains { $0.0 == "cleanup.policy" && $0.1 == "compact" }
+        let added = settings(of: topic.name, isCompacted: isCompacted)
         var result = topic
         result.configuration = topic.configuration.filter { old in !added.contains { $0.0 == old.0 } } + added
         return result
@@ -72,7 +72,8 @@ package struct ErasureRetention: Sendable {
         if topics.isEmpty { return nil }
         let commands = topics.map { topic -> String in
             // A managed service may reject the whole command for a setting that it fixes, even at the same value.
-            let changed = settings(of: topic).filter { configurations[topic]?[$0.0] != $0.1 }
+            let changed = settings(of: topic, isCompacted: compacted.contains(topic))
+                .filter { configurations[topic]?[$0.0] != $0.1 }
             let values = changed.map { "\($0.0)=\($0.1)" }.joined(separator: ",")
             return "kafka-configs.sh --bootstrap-server \(ShellText.word(bootstrap)) --alter --entity-type topics "
                 + "--entity-name \(topic) --add-config \(values)"
@@ -93,7 +94,7 @@ package struct ErasureRetention: Sendable {
     }
 
     private func keepsTooLong(_ topic: String, _ configuration: [String: String]) -> Bool {
-        if settings(of: topic).isEmpty { return false }
+        if outputs.withoutIDs.contains(topic) { return false }
         func limit(_ key: String) -> Int64 {
             guard let value = Int64(configuration[key] ?? ""), value >= 0 else { return .max }
             return value
