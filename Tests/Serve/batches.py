@@ -22,11 +22,18 @@ def test_an_odd_call_costs_no_other(shop: Shop) -> None:
     shop.check_totals()
 
 
-def test_a_compressed_array_has_at_most_ten_thousand_objects(shop: Shop) -> None:
+def test_a_highly_compressed_array_has_at_most_ten_thousand_objects(shop: Shop) -> None:
     shop.start()
     objects = [{}] * 10_001
     expect(post_compressed(shop, "/orders", json.dumps(objects), Authorization=f"Bearer {TOKEN}"), 413)
     expect(shop.post(objects), 200)
+
+
+def test_a_long_array_of_real_events_may_be_compressed(shop: Shop) -> None:
+    shop.start()
+    click = {"type": "click", "occurred_at": "2026-01-01T00:00:00Z"}
+    clicks = [click | {"event_id": f"e{number}", "customer_id": f"c{number % 997}"} for number in range(10_001)]
+    expect(post_compressed(shop, "/orders", json.dumps(clicks), Authorization=f"Bearer {TOKEN}"), 200)
 
 
 def post_compressed(shop: Shop, path: str, text: str, **headers: str) -> int:

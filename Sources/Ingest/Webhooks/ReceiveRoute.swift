@@ -82,7 +82,7 @@ package struct ReceiveRoute: Sendable {
         let body = unpacked ?? sent
         let tracker = kind.acceptsWriteKeys ? TrackerRequest(headers: headers, body: body) : nil
         if let tracker, tracker.hasKey(among: keys) {
-            return try split(tracker.body, isFromLibrary: true, isLimited: true)
+            return try split(tracker.body, isFromLibrary: true, limit: TrackerRequest.maxCalls)
         }
         var refusal = kind.refusal(headers: headers, body: sent, keys: keys, now: now)
         // The signature may have been made before the body was compressed.
@@ -90,18 +90,18 @@ package struct ReceiveRoute: Sendable {
             refusal = kind.refusal(headers: headers, body: unpacked, keys: keys, now: now)
         }
         if let refusal { throw refusal == .unsigned && tracker?.writeKeys.isEmpty == false ? .forged : refusal }
-        // The size of an uncompressed body limits its array well enough, unless the key is public.
-        return try split(body, isFromLibrary: false, isLimited: unpacked != nil || isLimitedToClicks)
+        // Unless the key is public, an array may be as long as an uncompressed request of this size could make it.
+        let limit = max(TrackerRequest.maxCalls, isLimitedToClicks ? 0 : sent.count / TrackerRequest.minCallBytes)
+        return try split(body, isFromLibrary: false, limit: limit)
     }
 
     /// Returns the text of each call in a library's batch, or of each object in an array, and otherwise the whole body.
     /// The mapping rejects a record as a whole, so an unusable call must not share its record with others.
-    private func split(_ body: [UInt8], isFromLibrary: Bool, isLimited: Bool) throws(Refusal) -> [[UInt8]] {
+    private func split(_ body: [UInt8], isFromLibrary: Bool, limit: Int) throws(Refusal) -> [[UInt8]] {
         guard isFromLibrary || splitsArrays else { return [body] }
         let root = JSONOutline(body[...])
         let batch = isFromLibrary ? root.member("batch") : nil
         let list = batch ?? (splitsArrays ? root : nil)
-        let limit = isLimited ? TrackerRequest.maxCalls : body.count
         guard let calls = list?.elements(atMost: limit + 1),
             batch != nil || calls.allSatisfy(\.isObject)
         else { return [body] }
