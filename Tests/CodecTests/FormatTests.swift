@@ -155,6 +155,25 @@ import Testing
         #expect(read(#"{"type":"track","userId":"u1"}"#, mapping) == DecodedText("missing_field type"))
     }
 
+    @Test func roundsATrackersTotalSinceTheFourthEdition() {
+        let mapping = Mapping.segment(topic: "t")
+        func order(_ total: String, _ currency: String = "EUR") -> String {
+            #"{"event":"Order Completed","messageId":"m","userId":"u","timestamp":"2026-11-23T10:00:00Z","properties":{"total":\#(total),"currency":"\#(currency)"}}"#
+        }
+        for total in ["13.0781", "13.078099999999999", "13.078", #""13.0781""#] {
+            #expect(read(order(total), mapping) == DecodedText("purchase u m m 1795428000000 1308"))
+        }
+        // 2,000 yen at 0.0065 are 13 euros.
+        #expect(read(order("1999.6", "jpy"), mapping) == DecodedText("purchase u m m 1795428000000 1300"))
+        #expect(read(order(#""1.299""#), mapping) == DecodedText("too_many_digits amount"))
+        let earlier = RecordDecoder(mapping, money: euro, edition: .third)
+        let reason = Array(order("13.0781").utf8).withUnsafeBytes { bytes -> RejectionReason? in
+            guard case .rejected(let rejection) = earlier.decode(bytes) else { return nil }
+            return rejection.reason
+        }
+        #expect(reason == .tooManyDigits)
+    }
+
     @Test(arguments: [true, false])
     func readsDebezium(hasEnvelope: Bool) {
         let mapping = Mapping.debezium(topic: "t")

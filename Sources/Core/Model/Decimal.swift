@@ -224,6 +224,12 @@ package struct Decimal: Sendable, Equatable {
         return Decimal(coefficient: Int64(value), scale: digits)
     }
 
+    /// Rounds a total that a tracker's page has calculated, such as 10.99 * 1.19. A string such as "1.299" stays as it
+    /// is, because its point may separate thousands.
+    package func roundedTotal(to digits: Int, isNumber: Bool) -> Decimal {
+        isNumber || scale > 3 ? rounded(to: digits).withoutTrailingZeros : self
+    }
+
     /// Multiplies by `rate` and returns the result in minor units of the base currency, rounded half to even.
     package func converted(rate: Decimal, exponent: Int) throws(MoneyFailure) -> Int64 {
         var product = Int128(coefficient) * Int128(rate.coefficient)

@@ -7,10 +7,14 @@ extension RecordDecoder {
     /// What the intake writes as the currency of a refund that is in minor units of its order's currency.
     package static let minorUnitsOfOrder = "minor"
 
+    private var currencyCode: String? {
+        (try? scalar(.currency)).map { String(decoding: $0.text, as: UTF8.self).uppercased() }
+    }
+
     /// The amount of the decoded event, as a native event must state it to mean the same.
     package var nativeAmount: (units: Int64, places: Int, currency: String?)? {
         guard let amount = event.pointee.amount else { return nil }
-        let code = (try? scalar(.currency)).map { String(decoding: $0.text, as: UTF8.self).uppercased() }
+        let code = currencyCode
         guard event.pointee.isForeignCurrency else {
             return (amount, money.exponent, code == nil ? nil : money.currency)
         }
@@ -30,6 +34,11 @@ extension RecordDecoder {
             return try minorUnits(sum, ofRefund: true, isMinor: false)
         }
         var amount = try decimal(text, isNumber, .amount)
+        // Only the trackers' format lists products.
+        if mapping.listsProducts && edition >= .fourth {
+            let places = mapping.amountsAreInMinorUnits ? 0 : money.decimalPlaces(of: currencyCode, isRefund: isRefund)
+            amount = amount.roundedTotal(to: places, isNumber: isNumber)
+        }
         if amount.coefficient < 0 {
             // Some producers write a refund as a negative amount and others as a positive one.
             guard isRefund else { throw Rejection(.negativeAmount, field: field) }
@@ -166,5 +175,14 @@ extension RecordDecoder {
         if paid.units > Limits.amountMinorUnits { return }
         writablePaid.pointee = paid
         writableEvent.pointee.isForeignCurrency = true
+    }
+}
+
+extension MoneyRules {
+    /// How many decimal places an amount may have. A refund without a `code` is in its order's currency, which may be
+    /// any of them.
+    package func decimalPlaces(of code: String?, isRefund: Bool) -> Int {
+        if let code { return code == currency ? exponent : rates[code]?.exponent ?? 0 }
+        return isRefund ? rates.values.reduce(exponent) { max($0, $1.exponent) } : exponent
     }
 }

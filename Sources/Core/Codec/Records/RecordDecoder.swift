@@ -134,7 +134,7 @@ package final class RecordDecoder {
         rates = money.rates.map {
             (Array($0.key.utf8), ExchangeRate($0.key, exponent: $0.value.exponent, rate: $0.value.rate))
         }
-        maxDecimalPlaces = money.rates.values.reduce(money.exponent) { max($0, $1.exponent) }
+        maxDecimalPlaces = money.decimalPlaces(of: nil, isRefund: true)
         self.plan = plan
         parser = csj_parser_new(UInt32(Limits.jsonDepth))
         values = .allocate(capacity: slotCount)

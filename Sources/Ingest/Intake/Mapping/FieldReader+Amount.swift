@@ -118,9 +118,9 @@ extension FieldReader {
                     scalar.bytes = .init(rebasing: scalar.bytes.dropFirst(OrderState.lowerBoundPrefix.utf8.count))
                 }
                 let exact = try majorUnits(scalar, options, rule, field, &currency)
-                // In a string such as "1.299", the point may separate thousands.
-                let isFraction = scalar.kind == .number || exact.scale > 3
-                amount = roundsAmounts && isFraction ? rounded(exact, rule, currency) : exact
+                guard roundsAmounts else { return exact }
+                let places = money.decimalPlaces(of: currency.code, isRefund: rule.kind == .refund)
+                amount = exact.roundedTotal(to: places, isNumber: scalar.kind == .number)
             case .constant(let text): amount = try? Decimal(text)
             case .sum(let paths, let quantityMembers, let options):
                 amount = try netSum(paths, quantityMembers, options, rule, field, &currency)
@@ -129,16 +129,6 @@ extension FieldReader {
             if let amount { return amount }
         }
         return nil
-    }
-
-    /// Rounds a total that a page has calculated, such as 10.99 * 1.19, to the currency's minor unit.
-    private func rounded(_ amount: Decimal, _ rule: MappingRule, _ currency: Currency) -> Decimal {
-        var places = currency.exponent(money) ?? 0
-        // Such a refund is in its order's currency, which may be any of them.
-        if currency.code == nil && rule.kind == .refund {
-            for rate in money.rates.values { places = max(places, rate.exponent) }
-        }
-        return amount.rounded(to: places).withoutTrailingZeros
     }
 
     private func append(
