@@ -1,9 +1,37 @@
-// Makes a sale count once, however many inputs report it (docs/several-sources.md). An event whose sale nobody else has
-// reported stays as it is. Any other is replaced by one update of the order that all reports add up to.
+// Makes a sale count once, however many inputs report it (docs/several-sources.md). Each event's report is entered in
+// the ledger. The first row that fits the resulting sale then decides what becomes of the event:
+//
+//     the sale                        treatment  example
+//     is just what the event says     keep       The charge ch_1 is the first record of its sale.
+//     has no report that may count    holdBack   A charge names no buyer, or its input has `overlap: all`.
+//     belongs to an erased customer   drop       Ann has been erased, and Stripe then refunds her charge.
+//     is any other                    replace    Order 55 names ch_1, so it is written as an update of ch_1.
+//
+// If the event is replaced, each sale that has counted so far and is now part of this one may have to be removed:
+//
+//     the earlier sale                removed    example
+//     has another id                  yes        A purchase has counted beside ch_1, and order 55 names both.
+//     was a purchase, and is unpaid   yes        The order for a tracker's purchase awaits a bank transfer.
+//     counted for another customer    yes        Bo's charge turns out to pay for Ann's order.
+//     counted for the same customer   no         The update takes its place, so the customer never lacks the order.
 import Codec
 import Model
 
 extension RecordMapper {
+    /// An event of the current record, with what it says about its sale.
+    private struct SaleEvent {
+        var pending: PendingEvent
+        var report: SaleReport
+        var rule: MappingRule
+        var customer: [UInt8]
+    }
+
+    private enum Treatment {
+        case keep, holdBack, drop
+        /// `buyers` has each source's id for the buyer. The sale counts for the first.
+        case replace(SaleLedger.Change, Sale.State, buyers: [Sale.Buyer])
+    }
+
     /// Enters the accepted record's reports in the ledger, and rewrites its events. Returns a reason if it removes any.
     /// It must be called before `storeNewOwners`, because it needs to know who had each sale until now.
     func combineSales() -> SkipReason? {
@@ -13,87 +41,112 @@ extension RecordMapper {
         var reason: SkipReason?
         for pending in exchange(&pendingEvents, with: []) {
             fields.item = pending.item
-            if let report = pending.event.sale, let rule = pending.rule,
-                let change = enter(report, of: pending, rule, policy, ledger)
-            {
-                reason = replace(pending, report, rule, by: change) ?? reason
-            } else {
+            guard let report = pending.event.sale, let rule = pending.rule else {
                 pendingEvents.append(pending)
+                continue
+            }
+            let customer = Array(fields.bytes(pending.customer))
+            let event = SaleEvent(pending: pending, report: report, rule: rule, customer: customer)
+            switch treatment(of: event, after: enter(event, in: ledger, policy)) {
+            case .keep: pendingEvents.append(pending)
+            case .holdBack where report.isAnonymous: reason = .anonymousCustomer
+            case .holdBack where router == nil: reason = .leftToShop
+            case .holdBack: pendingEvents.append(onlyLinks(of: pending))
+            case .drop: reason = .erased
+            case .replace(let change, let state, let buyers): replace(event, after: change, state, buyers)
             }
         }
         return reason
     }
 
-    /// Returns nil if the event can stay as it is.
-    private func enter(
-        _ report: SaleReport, of pending: PendingEvent, _ rule: MappingRule, _ policy: SalePolicy, _ ledger: SaleLedger
-    ) -> SaleLedger.Change? {
-        let (order, customer) = (range(of: report.id), Array(fields.bytes(pending.customer)))
+    /// Returns nil if no other source or import has the sale. The report is then only noted for one that comes later.
+    private func enter(_ event: SaleEvent, in ledger: SaleLedger, _ policy: SalePolicy) -> SaleLedger.Change? {
+        let report = event.report
+        let order = appendToBuffer(report.id.utf8)
         let hasCounted = owner(of: report.id, in: mapping.shop)?.isNobody == false
         guard policy.hasOtherSources || ledger.mayKnow(report) else {
             let isOutdated = report.status == .pending ? hasCounted : report.updatedAt < lastUpdateTime(of: order) ?? 0
             if !isOutdated { ledger.note(report) }
             return nil
         }
-        let isBuyer = buyerTest(rule, also: customer)
-        // A payment that has counted beside an earlier order cannot take its place, because that order's state is unknown.
+        let isBuyer = buyerTest(event.rule, also: event.customer)
+        // The ledger lacks the state of an order from before it began. A payment that already counts beside such an
+        // order is therefore not joined to it.
         if report.role == .shop || !hasCounted {
             ledger.addEarlierReports(namedBy: report, in: policy.sources, owner: owner(of:in:), isBuyer: isBuyer)
         }
-        let (sale, before) = ledger.add(
-            report, isPurchase: rule.kind != .order, hasCounted: hasCounted, isOnlyShop: policy.isOnlyShop
-        ) { isBuyer(storedOwner(of: $0)) }
-        // Not every mapping stores its owners.
+        // The other sources look up this report's buyer, so it is stored even if the mapping itself needs no owners.
         if policy.hasOtherSources && !tracksOwners && !report.isAnonymous
             && owner(of: order, isProvisional: false) == nil
         {
             let isProvisional = report.status != .counts
-            newOwners.append(NewOwner(order: order, customer: pending.customer, isProvisional: isProvisional))
+            newOwners.append(NewOwner(order: order, customer: event.pending.customer, isProvisional: isProvisional))
         }
-        // The input's own owners do not cover an order that was imported before the input existed.
-        let changesHands = before.flatMap(\.reports).contains {
-            $0.shop != mapping.shop && storedOwner(of: $0) ?? customer != customer
-        }
-        let standsAlone = sale.reports.count == 1 && !sale.reports[0].isWaiting && !report.isAnonymous
-        return standsAlone && sale.orderID == report.id && !changesHands ? nil : (sale, before)
+        return ledger.add(
+            report, isPurchase: event.rule.kind != .order, hasCounted: hasCounted, isOnlyShop: policy.isOnlyShop
+        ) { isBuyer(storedOwner(of: $0)) }
     }
 
-    /// Appends the events that take the place of `pending`. Returns a reason if there are none.
+    /// Applies the first table at the top of this file.
+    private func treatment(of event: SaleEvent, after change: SaleLedger.Change?) -> Treatment {
+        guard let change, !standsAlone(event, after: change) else { return .keep }
+        guard let state = change.sale.state else { return .holdBack }
+        let buyers = change.sale.buyers(mapping.identity) { report in
+            guard report.isContinued(by: event.report) else { return storedOwner(of: report) }
+            // An order update may name a new customer, whereas a refund or a repeated purchase may not.
+            return event.rule.kind == .order ? event.customer : storedOwner(of: report) ?? event.customer
+        }
+        return buyers.first?.id.isNobody == false ? .replace(change, state, buyers: buyers) : .drop
+    }
+
+    /// Returns true if the event is the sale's only report, and may count under its own id and customer.
+    private func standsAlone(_ event: SaleEvent, after change: SaleLedger.Change) -> Bool {
+        let sale = change.sale
+        guard sale.reports.count == 1, sale.orderID == event.report.id else { return false }
+        // An import from before this input existed has stored the order's owner under another shop's name.
+        let changesHands = change.before.flatMap(\.reports).contains {
+            $0.shop != mapping.shop && storedOwner(of: $0) ?? event.customer != event.customer
+        }
+        return !changesHands && !sale.reports[0].isWaiting && !event.report.isAnonymous
+    }
+
+    // MARK: Replacing an event
+
+    /// Appends an update of the order that all reports add up to, and the removals of the sale's earlier forms.
     private func replace(
-        _ pending: PendingEvent, _ report: SaleReport, _ rule: MappingRule, by change: SaleLedger.Change
-    ) -> SkipReason? {
-        let (sale, customer) = (change.sale, Array(fields.bytes(pending.customer)))
-        // Even if the sale is not theirs, the record links its own customer's ids.
-        var ownLinks = pending
-        (ownLinks.event.isLinkOnly, ownLinks.event.formerOwner, ownLinks.portraitRule) = (true, nil, nil)
-        guard let state = sale.state else {
-            if report.isAnonymous { return .anonymousCustomer }
-            if router == nil { return .leftToShop }
-            pendingEvents.append(ownLinks)
-            return nil
+        _ event: SaleEvent, after change: SaleLedger.Change, _ state: Sale.State, _ buyers: [Sale.Buyer]
+    ) {
+        let buyer = buyers[0]
+        let recordIDs = [event.customer] + fields.customerIDs(event.rule.also, event.rule)
+        let linked = linkedIDs(of: buyer, among: buyers.dropFirst(), state, recordIDs)
+        // If Bo pays for Ann's order, the further ids and the portrait data in his charge are not hers.
+        let isFromBuyer = event.customer == buyer.id || linked.contains(event.customer)
+        var update = rewriting(event.pending, as: change.sale, state, for: buyer.id)
+        update.event.isPayer = buyer.report.role == .payments && buyer.isWeak
+        // Only the leading source supplies portrait data, because the others know the order and its buyer less well.
+        if !isFromBuyer || !state.lead.isContinued(by: event.report) { update.portraitRule = nil }
+        if !isFromBuyer {
+            update.event.also = []
+            update.event.guests = []
         }
-        let buyers = sale.buyers(mapping.identity) { other in
-            guard other.isContinued(by: report) else { return storedOwner(of: other) }
-            return rule.kind == .order ? customer : storedOwner(of: other) ?? customer
-        }
-        guard let buyer = buyers.first, !buyer.id.isNobody else { return .erased }
-        let linked = linkedIDs(
-            of: buyer, among: buyers.dropFirst(), state, [customer] + fields.customerIDs(rule.also, rule))
-        let isFromBuyer = customer == buyer.id || linked.contains(customer)
-        var combined = rewriting(pending, as: sale, state, for: buyer.id)
-        // Other sources do not know the order's products, or know the customer less well.
-        if !state.lead.isContinued(by: report) || !isFromBuyer { combined.portraitRule = nil }
-        combined.event.isPayer = buyer.report.role == .payments && buyer.isWeak
-        if !isFromBuyer { (combined.event.also, combined.event.guests) = ([], []) }
         if state.status != .pending {
-            (combined.event.also, combined.event.guests) = (
-                (linked + combined.event.also).filter { $0 != buyer.id }, []
-            )
+            update.event.also = (linked + update.event.also).filter { $0 != buyer.id }
+            update.event.guests = []
         }
-        let removals = change.before.compactMap { withdraw($0, replacedBy: sale, &combined) }
-        pendingEvents += [combined] + removals
-        if router != nil && !isFromBuyer && !pending.event.also.isEmpty { pendingEvents.append(ownLinks) }
-        return nil
+        let removals = change.before.compactMap { withdraw($0, replacedBy: change.sale, &update) }
+        pendingEvents += [update] + removals
+        if router != nil && !isFromBuyer && !event.pending.event.also.isEmpty {
+            pendingEvents.append(onlyLinks(of: event.pending))
+        }
+    }
+
+    /// Returns an event that counts nothing, but still links the ids of the record's own customer.
+    private func onlyLinks(of pending: PendingEvent) -> PendingEvent {
+        var links = pending
+        links.event.isLinkOnly = true
+        links.event.formerOwner = nil
+        links.portraitRule = nil
+        return links
     }
 
     /// Returns the ids of those `others` who are the buyer too. `recordIDs` are the record's, with its customer first.
@@ -111,16 +164,17 @@ extension RecordMapper {
         }.map(\.id)
     }
 
+    /// Returns the event as an order update that states the whole sale.
     private func rewriting(_ pending: PendingEvent, as sale: Sale, _ state: Sale.State, for buyer: [UInt8])
         -> PendingEvent
     {
-        var combined = pending
-        combined.customer = range(of: buyer)
+        var update = pending
+        update.customer = appendToBuffer(buyer)
         let start = json.count
         json.append(contentsOf: "{\"type\":\"order\",\"event_id\":")
         json.appendCopy(pending.eventID)
         json.append(contentsOf: ",\"customer_id\":")
-        json.appendJSON(fields.bytes(combined.customer))
+        json.appendJSON(fields.bytes(update.customer))
         json.append(contentsOf: ",\"order_id\":")
         json.appendJSON(sale.orderID)
         for (name, time) in [("occurred_at", state.occurredAt), ("updated_at", sale.updatedAt)] {
@@ -135,35 +189,38 @@ extension RecordMapper {
         json.append(contentsOf: ",\"currency\":")
         json.appendJSON(state.currency)
         json.append(text: ",\"status\":\"\(state.status.rawValue)\"}")
-        combined.json = start..<json.count
-        (combined.event.kind, combined.event.time) = (.order, state.occurredAt)
-        (combined.event.addsToOrder, combined.event.isUndated, combined.event.formerOwner) = (false, false, nil)
-        return combined
+        update.json = start..<json.count
+        update.event.kind = .order
+        update.event.time = state.occurredAt
+        update.event.addsToOrder = false
+        update.event.isUndated = false
+        update.event.formerOwner = nil
+        return update
     }
 
-    /// Returns the event that removes an earlier form of the sale. That is needed if it had another id or another buyer,
-    /// or if it was a tracker's purchase whose order has turned out to be unpaid.
-    private func withdraw(_ old: Sale, replacedBy sale: Sale, _ combined: inout PendingEvent) -> PendingEvent? {
+    /// Applies the second table at the top of this file. Returns the removal, unless `update` carries it or none is due.
+    private func withdraw(_ old: Sale, replacedBy sale: Sale, _ update: inout PendingEvent) -> PendingEvent? {
         guard let state = old.state, state.status == .counts,
             let holder = old.buyers(mapping.identity, owner: storedOwner).first?.id, !holder.isNobody
         else { return nil }
         let isUnpaid = state.lead.role == .tracker && sale.state?.status == .pending
         let isReplaced = old.orderID == sale.orderID && !isUnpaid
-        if isReplaced && fields.bytes(combined.customer).elementsEqual(holder) { return nil }
-        let customer = range(of: holder)
+        if isReplaced && fields.bytes(update.customer).elementsEqual(holder) { return nil }
+        let customer = appendToBuffer(holder)
         let removal = self.removal(
-            of: range(of: old.orderID), from: customer, currency: state.currency, occurredAt: state.occurredAt,
+            of: appendToBuffer(old.orderID.utf8), from: customer, currency: state.currency,
+            occurredAt: state.occurredAt,
             updatedAt: sale.updatedAt)
         // Only the router knows whether the two ids are one customer, who must then keep the order.
         if isReplaced && router != nil {
-            combined.event.formerOwner = (holder, removal)
+            update.event.formerOwner = (holder, removal)
             return nil
         }
-        var event = Event(.order, index: combined.event.index, isBackfill: combined.event.isBackfill)
+        var event = Event(.order, index: update.event.index, isBackfill: update.event.isBackfill)
         event.time = state.occurredAt
         json.append(contentsOf: removal)
         return PendingEvent(
-            event: event, customer: customer, json: json.count - removal.count..<json.count, item: combined.item)
+            event: event, customer: customer, json: json.count - removal.count..<json.count, item: update.item)
     }
 
     // MARK: Buyers and buffers
@@ -177,6 +234,7 @@ extension RecordMapper {
         return { $0.map { people.contains(aliases.survivor(of: $0)) } == true }
     }
 
+    /// Returns the customer whom the report's source has named, even if the order is unpaid.
     func storedOwner(of report: SaleReport) -> [UInt8]? {
         owner(of: report.id, in: report.shop) ?? owner(of: report.id, in: Self.pendingShop(of: report.shop))
     }
@@ -185,11 +243,10 @@ extension RecordMapper {
         Array(order.utf8).withUnsafeBytes { owners.owner(of: $0, source: shop) }
     }
 
-    func range(of text: String) -> Range<Int> { range(of: Array(text.utf8)) }
-
-    func range(of bytes: [UInt8]) -> Range<Int> {
-        fields.buffer.append(contentsOf: bytes)
-        return fields.buffer.count - bytes.count..<fields.buffer.count
+    func appendToBuffer(_ bytes: some Sequence<UInt8>) -> Range<Int> {
+        let start = fields.buffer.count
+        fields.buffer.append(contentsOf: Array(bytes))
+        return start..<fields.buffer.count
     }
 
     func places(of currency: String) -> Int {
