@@ -18,7 +18,7 @@ import Worker
     @Test func webhooksGiveTheTruthAndRestartsChangeNoByte() throws {
         let configurations = try InventedShop.Platform.allCases.map { try configuration($0) }
         var verdict = Verdict()
-        for seed in seeds(short: 40, long: 230) {
+        for seed in seeds(short: 40, long: 2_000) {
             let shop = InventedShop(seed: seed)
             let configuration = configurations[shop.platform == .woocommerce ? 0 : 1]
             let steady = try run(shop, configuration, seed: seed)
@@ -33,7 +33,7 @@ import Worker
     @Test func importsAndWebhooksTogetherGiveTheTruth() throws {
         let configuration = try configuration(.woocommerce)
         var verdict = Verdict()
-        for seed in seeds(short: 15, long: 180) {
+        for seed in seeds(short: 15, long: 500) {
             let shop = InventedShop(seed: seed, hasHistory: true)
             func play(_ shop: InventedShop) throws -> RestartingIntake {
                 try run(shop, configuration, seed: seed, restarts: true)
@@ -136,16 +136,14 @@ import Worker
 
     /// Describes the first event or stored record in which two runs differ.
     private func difference(_ one: RestartingIntake, _ other: RestartingIntake, _ outputs: OutputTopics) -> String? {
-        func lines(_ intake: RestartingIntake) -> [String] {
-            func line(_ record: CopiedRecord) -> String {
-                let bytes = (record.key ?? []) + [UInt8(ascii: " ")] + (record.value ?? [])
-                return String(decoding: bytes.flatMap { $0 < 128 ? [$0] : Array("\\\($0)".utf8) }, as: UTF8.self)
-            }
-            return intake.topics[outputs.events].map(line) + intake.topics.compacted(outputs.intake).map(line).sorted()
-                + ["the end"]
+        func line(_ record: CopiedRecord) -> [UInt8] { (record.key ?? []) + [UInt8(ascii: " ")] + (record.value ?? []) }
+        func lines(_ intake: RestartingIntake) -> [[UInt8]] {
+            let stored = intake.topics.compacted(outputs.intake).map(line).sorted { $0.lexicographicallyPrecedes($1) }
+            return intake.topics[outputs.events].map(line) + stored + [Array("the end".utf8)]
         }
-        return zip(lines(one), lines(other)).first { $0 != $1 }.map {
-            "\($0.debugDescription) became \($1.debugDescription)"
+        func text(_ line: [UInt8]) -> String {
+            String(decoding: line.flatMap { $0 < 128 ? [$0] : Array("\\\($0)".utf8) }, as: UTF8.self).debugDescription
         }
+        return zip(lines(one), lines(other)).first { $0 != $1 }.map { "\(text($0)) became \(text($1))" }
     }
 }
