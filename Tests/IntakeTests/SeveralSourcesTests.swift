@@ -237,9 +237,18 @@ import Worker
 
     @Test func aTopUpBelongsToTheOrderThatWasRaised() throws {
         let (topUp, raised) = (S.charge("ch_2", cents: 1_000, created: 600), S.order(total: "52.95", updated: 700))
-        withKnownIssue("an order names only one charge") {
-            try expect([topUp, raised], ["7 1 5295"], first: [S.order(), S.charge()])
-        }
+        let paid = [S.order(), S.charge()]
+        try expect([topUp, raised], ["7 1 5295"], first: paid)
+        try expect([topUp, raised, S.charge()], ["7 1 5295"])
+        try expect([topUp], ["7 1 5295"], S(settings: ""), first: paid + [raised])
+        let refund = S.charge("ch_2", cents: 1_000, refunded: 400, created: 600, at: 900)
+        try expect([raised, refund], ["7 1 4895"], first: paid + [topUp])
+        // The order has room for only one of two further charges, unless it is raised by both.
+        let second = S.charge("ch_3", cents: 1_000, created: 650)
+        try expect([topUp, second, raised], ["7 2 6295"], first: paid)
+        try expect([topUp, second, S.order(total: "62.95", updated: 700)], ["7 1 6295"], first: paid)
+        let stranger = S.charge("ch_9", customer: "cus_9", email: "bo@example.org", cents: 900)
+        try expect([stranger, raised], ["7 1 5295", "cus_9 1 900"], first: paid)
     }
 
     @Test func aTrackersNumberReplacesNoOrderWithThatID() throws {

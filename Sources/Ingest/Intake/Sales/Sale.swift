@@ -87,6 +87,14 @@ package struct Sale: Equatable, Sendable {
 
     private var payments: [SaleReport] { reports.filter { $0.role == .payments && $0.status == .counts } }
 
+    /// What the order's payments leave to be paid, as when an item was added to it. It is 0 if no payment is known.
+    var balance: Int64 {
+        let order = reports[0]
+        guard order.isPaidOrder, !payments.isEmpty, payments.allSatisfy({ $0.currency == order.currency })
+        else { return 0 }
+        return max(0, order.amount - SaleRole.payments.total(payments.map(\.amount)))
+    }
+
     /// Returns true if this sale's payments had covered the order more than a day before those of `other`. A
     /// subscription's renewals may repeat the number of its first order.
     private func isPaid(before other: Sale) -> Bool {

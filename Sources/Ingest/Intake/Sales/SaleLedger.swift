@@ -158,9 +158,20 @@ package final class SaleLedger {
             sale.reports[position].apply(record, isPurchase: isPurchase)
             report = sale.reports[position]
         }
-        for other in matches(of: report, in: sale, isOnlyShop: isOnlyShop, isSameBuyer) where sale.canJoin(other) {
+        func join(_ other: Sale) {
             before.append(other)
             sale.reports = (other.reports + sale.reports).sorted { $0.role < $1.role }
+        }
+        for other in matches(of: report, in: sale, isOnlyShop: isOnlyShop, isSameBuyer) where sale.canJoin(other) {
+            join(other)
+        }
+        // The balance is known only now that the order has the charge that it names, and each top-up lowers it.
+        while sale.balance > 0 {
+            let others = matches(
+                of: sale.reports[0], in: sale, balance: sale.balance, isOnlyShop: isOnlyShop, isSameBuyer)
+            let payments = others.filter { $0.reports[0].role == .payments && !before.contains($0) }
+            guard let topUp = payments.first(where: sale.canJoin) else { break }
+            join(topUp)
         }
         // A tracker's purchase can have the order's id. What has counted under that id is then no second sale.
         if known == nil && hasCounted && !before.contains(where: { $0.orderID == record.id }) {
@@ -194,15 +205,18 @@ package final class SaleLedger {
     }
 
     /// Returns the other sales that are the same as the report's, those with the firmest proof first.
-    private func matches(of report: SaleReport, in sale: Sale, isOnlyShop: Bool, _ isSameBuyer: (SaleReport) -> Bool)
-        -> [Sale]
-    {
+    private func matches(
+        of report: SaleReport, in sale: Sale, balance: Int64 = 0, isOnlyShop: Bool, _ isSameBuyer: (SaleReport) -> Bool
+    ) -> [Sale] {
         var proven: [(sale: Sale, match: SaleMatch)] = []
         for other in sales(named: report.names, by: report.role.others) where other.key != sale.key {
             // Once the shop has named the order, a tracker's name for it is no further evidence.
             let hasShop = other.reports[0].role == .shop
+            let balance = hasShop ? other.balance : balance
             let matches = other.reports.filter { $0.role != report.role && !(hasShop && $0.role == .tracker) }
-                .compactMap { SaleMatch(report, $0, isOnlyShop: isOnlyShop, isSameBuyer: isSameBuyer($0)) }
+                .compactMap {
+                    SaleMatch(report, $0, isOnlyShop: isOnlyShop, isSameBuyer: isSameBuyer($0), balance: balance)
+                }
             if let match = matches.max() { proven.append((other, match)) }
         }
         let found = proven.sorted { $0.match > $1.match }.map(\.sale)

@@ -20,13 +20,16 @@ struct SaleMatch: Comparable {
     private let better: SaleReport
     private let isSameShop: Bool
     private let isSameBuyer: Bool
+    /// What remains to be paid of the order (`Sale.balance`).
+    private let balance: Int64
 
     /// Returns nil unless the reports prove that they are one sale.
-    init?(_ one: SaleReport, _ other: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool) {
+    init?(_ one: SaleReport, _ other: SaleReport, isOnlyShop: Bool, isSameBuyer: Bool, balance: Int64) {
         (report, better) = other.role < one.role ? (one, other) : (other, one)
         isSameShop = isOnlyShop || one.shop == other.shop || one.id == other.id
         self.isSameBuyer = isSameBuyer
-        guard sharesReference || sharesName && !report.contradicts(better) && confirmsName else { return nil }
+        self.balance = balance
+        guard sharesReference || sharesName && !namesAnotherSale && confirmsName else { return nil }
     }
 
     static func < (a: Self, b: Self) -> Bool { a.evidence.lexicographicallyPrecedes(b.evidence) { !$0 && $1 } }
@@ -35,14 +38,21 @@ struct SaleMatch: Comparable {
     private var evidence: [Bool] { [sharesReference, isSameAmount, isSameBuyer, sharesNumber] }
 
     private var gap: Int64 { abs(report.occurredAt - better.occurredAt) }
-    private var isSameAmount: Bool { report.hasSameAmount(as: better) }
+    private var isSameAmount: Bool { report.hasSameAmount(as: better) || isTopUp && report.amount == balance }
     private var sharesNumber: Bool { report.allNumbers.contains(where: better.numbers.contains) }
     /// False if the shared name is the order's id, and may be another order's number.
     private var isNameClear: Bool { sharesNumber || !better.hasAmbiguousID }
 
+    /// An order names only one of its charges, so a further one may be its own if it fits into the balance.
+    private var isTopUp: Bool {
+        report.role == .payments && report.currency == better.currency && report.amount > 0 && report.amount <= balance
+    }
+
+    private var namesAnotherSale: Bool { report.contradicts(better) && !isTopUp }
+
     private var sharesReference: Bool {
         report.role == .payments && better.references.contains(report.ownID)
-            || report.allReferences.contains(where: better.allReferences.contains) && !report.contradicts(better)
+            || report.allReferences.contains(where: better.allReferences.contains) && !namesAnotherSale
     }
 
     /// True if the report has the order's number or id. A refund may come at any time.
