@@ -375,7 +375,7 @@ let package = Package(
             "IntakeTests",
             [
                 "Config", "Offline", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Import", "LocalLog",
-                "Options", "TestSupport", "Threads", "TextIO", "ImportSending", "Setup",
+                "Options", "TestSupport", "Threads", "TextIO", "ImportSending", "Setup", "Rules",
             ]),
         tests("ImportTests", ["Import", "Intake", "Model", "TestSupport", "Tables"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "ShopSupport", "TestSupport"]),

@@ -2,10 +2,12 @@
 import Config
 import Foundation
 import Offline
+import Rules
 import Settings
 import Testing
 import Worker
 
+@testable import Engine
 @testable import Intake
 
 @Suite struct SeveralSourcesTests {
@@ -145,7 +147,10 @@ import Worker
             try expect([unpaid, S.tracked(user: "7"), unpaid], ["7 1 500"], sources, first: [earlier])
             try expect([unpaid, S.tracked(user: "7"), S.order()], ["7 2 4795"], peak: 2, sources, first: [earlier])
         }
-        try expect([unpaid], ["cookie 0 0"], first: [S.tracked()])
+        try expect([unpaid], ["7 0 0"], first: [S.tracked()])
+        try expect([unpaid, S.tracked(), earlier], ["7 1 500"])
+        let asGuest = S.order(1, number: "1", customer: 0, total: "5.00", charge: "")
+        try expect([unpaid], ["7 1 500"], first: [asGuest, S.tracked()])
         try expect([unpaid, S.tracked(), S.charge()], ["7 1 4295"], peak: 1)
     }
 
@@ -169,6 +174,20 @@ import Worker
         try expect(
             [S.order(), S.order(total: total, status: status, updated: 200), S.charge()], [customer],
             S(inputs: [shop, S().inputs[1]]), first: [S.order(1, number: "1", total: "5.00", charge: "")])
+    }
+
+    /// A win-back waits while a payment is on its way, so the removal of the purchase must not cancel the order.
+    @Test(arguments: [nil, "7"]) func anOrderThatTakesBackItsPurchaseIsStillAwaited(user: String?) throws {
+        func isAwaited(after records: [S.Record]) throws -> Bool {
+            var replayed: Engine?
+            _ = try S().replay([records]) { replayed = $0.engine }
+            let engine = try #require(replayed)
+            return engine.uncountedOrders(engine.table.row(0), after: .min).pending != nil
+        }
+        let earlier = S.order(1, number: "1", total: "5.00", charge: "", placed: -30)
+        let records = [earlier, S.tracked(user: user), S.order(status: "on-hold", charge: "", updated: 1)]
+        #expect(try isAwaited(after: records))
+        #expect(try !isAwaited(after: records + [S.order(status: "cancelled", charge: "", updated: 900)]))
     }
 
     @Test func aFailedOrderOutweighsNoPayment() throws {

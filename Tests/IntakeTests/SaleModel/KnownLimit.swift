@@ -2,7 +2,6 @@
 // the sales that meet its condition, and docs/several-sources.md describes it.
 
 enum KnownLimit: String, CaseIterable {
-    case cookieOfAnUnpaidOrder = "a purchase that comes before its unpaid order leaves a customer without orders"
     case nothingLinksChargeAndPurchase = "a charge and a purchase that share no name both count without their order"
     case trackedIDCouldBeANumber = "a purchase counts by itself if the id that it names could be a number"
     case nameOfALookalike = "a purchase may join another order that has its name, its amount and its time"
@@ -11,9 +10,6 @@ enum KnownLimit: String, CaseIterable {
     case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
     case numberOfAnUnmatchedID =
         "an unmatched purchase or refund may reach the order whose number is the id that it names"
-
-    /// False if the limit excuses only a further customer without orders.
-    var affectsOrders: Bool { self != .cookieOfAnUnpaidOrder }
 
     func applies(to sale: InventedShop.Sale, in shop: InventedShop) -> Bool {
         let news = shop.deliveries(of: sale).map(\.report.news).filter { $0 != .signUp }
@@ -28,7 +24,6 @@ enum KnownLimit: String, CaseIterable {
             }
         }
         switch self {
-        case .cookieOfAnUnpaidOrder: return sale.fate == .transferNeverPaid && news.first == .purchase
         case .nothingLinksChargeAndPurchase:
             let isExported = shop.history.map { sale.placed + InventedShop.minute < $0.exportedAt } ?? false
             return sale.fate == .unreported && !isExported && news.contains(.purchase)

@@ -42,6 +42,11 @@ import Worker
         #expect(try buyers(after: webhooks, importing: [order()]) == ["7 1 4295"])
     }
 
+    @Test func anImportPaysAnOrderThatHasTakenBackItsPurchase() throws {
+        let webhooks = [S.tracked(total: "42.95"), S.order(status: "on-hold", charge: "")]
+        #expect(try buyers(after: webhooks, importing: [order()]) == ["7 1 4295"])
+    }
+
     @Test func anEqualSaleWithAnotherChargeStopsNoImport() throws {
         let renewal = payments("ch_000000002,\(S.time(5)),42.95,0,eur,Paid,cus_1,ann@example.org,")
         #expect(try buyers(after: [S.order(charge: "ch_000000001")], importing: [renewal]) == ["7 2 8590"])

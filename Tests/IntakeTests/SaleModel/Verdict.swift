@@ -3,8 +3,7 @@ import Testing
 import Worker
 
 struct Verdict {
-    /// Unless a fault `affectsOrders`, it is only a further customer without orders.
-    typealias Fault = (person: InventedShop.Person, affectsOrders: Bool, text: String)
+    typealias Fault = (person: InventedShop.Person, text: String)
 
     private var people = 0
     private var excusable = 0
@@ -27,18 +26,15 @@ struct Verdict {
                 ? truth.orders == 0
                 : buyers.count == 1 && (buyers[0].orders, buyers[0].spend) == truth
                     && buyers[0].id == id ?? buyers[0].id
-            let affectsOrders = !areOrdersRight || !rejections.isEmpty
-            if !affectsOrders && found.count <= 1 { return nil }
+            if areOrdersRight && rejections.isEmpty && found.count <= 1 { return nil }
             let text = "expected \(id ?? "a customer") with \(truth), found \(found), rejected \(rejections)"
-            return (person, affectsOrders, text)
+            return (person, text)
         }
     }
 
     static func limit(excusing fault: Fault, in shop: InventedShop) -> KnownLimit? {
         let sales = shop.sales.filter { $0.buyer == fault.person || $0.payer == fault.person }
-        return KnownLimit.allCases.first { limit in
-            (limit.affectsOrders || !fault.affectsOrders) && sales.contains { limit.applies(to: $0, in: shop) }
-        }
+        return KnownLimit.allCases.first { limit in sales.contains { limit.applies(to: $0, in: shop) } }
     }
 
     /// Records an issue for a refused import, and for each fault that no known limit excuses. `again` runs a shop with
@@ -54,7 +50,7 @@ struct Verdict {
             }
         }
         people += shop.people.count
-        excusable += shop.people.count { Self.limit(excusing: ($0, true, ""), in: shop) != nil }
+        excusable += shop.people.count { Self.limit(excusing: ($0, ""), in: shop) != nil }
         let ids = Set(shop.people.flatMap(\.ids))
         #expect(intake.customers.allSatisfy { ids.contains($0.id) }, "seed \(seed): \(intake.customers)")
         for fault in Self.faults(of: shop, intake) {

@@ -30,7 +30,9 @@ package struct LiveSales {
 
     /// A report's id may be one under which the sale has counted earlier.
     private func sale(countedAs id: String) -> Sale? {
-        let sales = ledger.sales(named: id)
+        // The ledger does not find a sale by an id to which it has added a suffix.
+        let sales =
+            ledger.sales(named: id) + (id.lastIndex(of: "/").map { ledger.sales(named: String(id[..<$0])) } ?? [])
         return sales.first { $0.orderID == id } ?? sales.first { $0.reports.contains { $0.id == id } }
     }
 }

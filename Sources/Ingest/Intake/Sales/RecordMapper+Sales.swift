@@ -11,7 +11,7 @@
 //
 //     the earlier sale                removed    example
 //     has another id                  yes        A purchase has counted beside ch_1, and order 55 names both.
-//     was a purchase, and is unpaid   yes        The order for a tracker's purchase awaits a bank transfer.
+//                                                An unpaid order takes back the purchase 55, and becomes 55/order.
 //     counted for another customer    yes        Bo's charge turns out to pay for Ann's order.
 //     counted for the same customer   no         The update takes its place, so the customer never lacks the order.
 import Codec
@@ -129,7 +129,10 @@ extension RecordMapper {
             update.event.also = []
             update.event.guests = []
         }
-        if state.status != .pending {
+        // An unpaid order links no ids, unless it takes back a purchase, whose customer would otherwise be left over.
+        let takesBackPurchase = change.before.contains(where: change.sale.takesBack)
+        if takesBackPurchase && isFromBuyer { update.event.also = Array(recordIDs.dropFirst()) }
+        if state.status != .pending || takesBackPurchase {
             update.event.also = (linked + update.event.also).filter { $0 != buyer.id }
             update.event.guests = []
         }
@@ -203,13 +206,14 @@ extension RecordMapper {
         guard let state = old.state, state.status == .counts,
             let holder = old.buyers(mapping.identity, owner: storedOwner).first?.id, !holder.isNobody
         else { return nil }
-        let isUnpaid = state.lead.role == .tracker && sale.state?.status == .pending
-        let isReplaced = old.orderID == sale.orderID && !isUnpaid
+        let isReplaced = old.orderID == sale.orderID
         if isReplaced && fields.bytes(update.customer).elementsEqual(holder) { return nil }
         let customer = appendToBuffer(holder)
+        // If it were dated after its order, the removed purchase would look like a further order that was refunded.
+        let time = sale.takesBack(old) ? update.event.occurredAt : state.occurredAt
         let removal = self.removal(
             of: appendToBuffer(old.orderID.utf8), from: customer, currency: state.currency,
-            occurredAt: state.occurredAt,
+            occurredAt: time,
             updatedAt: sale.updatedAt)
         // Only the router knows whether the two ids are one customer, who must then keep the order.
         if isReplaced && router != nil {
@@ -217,7 +221,7 @@ extension RecordMapper {
             return nil
         }
         var event = Event(.order, index: update.event.index, isBackfill: update.event.isBackfill)
-        event.time = state.occurredAt
+        event.time = time
         json.append(contentsOf: removal)
         return PendingEvent(
             event: event, customer: customer, json: json.count - removal.count..<json.count, item: update.item)

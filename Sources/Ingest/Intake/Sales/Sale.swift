@@ -66,6 +66,11 @@ package struct Sale: Equatable, Sendable {
         return reports.contains { $0.role == role && $0.status == .counts && $0.occurredAt > since }
     }
 
+    /// Returns true if `earlier` has counted as a tracker's purchase, and this sale shows that it is not paid yet.
+    func takesBack(_ earlier: Sale) -> Bool {
+        state?.status == .pending && earlier.state.map { $0.status == .counts && $0.lead.role == .tracker } == true
+    }
+
     /// Returns false if the two cannot be one sale, for example because each has an order of a shop.
     func canJoin(_ other: Sale) -> Bool {
         reports.count + other.reports.count <= Self.maxReports

@@ -185,6 +185,8 @@ package final class SaleLedger {
         let counted = before.filter { $0.state?.status == .counts }
         if let kept = (counted.isEmpty ? before : counted).min(by: { $0.reports[0].role < $1.reports[0].role }) {
             (sale.key, sale.orderID) = (kept.key, kept.orderID)
+            // The purchase is removed. Under the same id, the engine would take the order for cancelled too.
+            if sale.takesBack(kept) { sale.orderID += "/order" }
         } else if isIDTaken(record) {
             sale.orderID += "/\(record.role.rawValue)"
         }
