@@ -291,6 +291,17 @@ import Worker
         try expect([later, itsCharge, S.tracked(order: "1015")], ["8 1 4295", "cookie 1 3800"])
     }
 
+    @Test func aTrackersRefundThatFitsTwoOrdersIsLeftToTheShop() throws {
+        let orders = [
+            S.order(1_305, number: "1279"),
+            S.order(1_331, number: "1305", customer: 8, email: "bo@example.org", charge: "ch_2"),
+        ]
+        for (user, ann) in [(nil, "7 1 4295"), ("7", "7 1 3295")] {
+            let refund = S.tracked("Order Refunded", order: "1305", user: user, total: "10", at: 900)
+            try expect([refund], [ann, "8 1 4295"], first: orders)
+        }
+    }
+
     @Test func twoShopsMayUseTheSameNumbers() throws {
         let shops = ["de", "fr"].map { "{ topic: \($0), format: woocommerce, shop: \($0), prefix: \($0)- }" }
         let records = [

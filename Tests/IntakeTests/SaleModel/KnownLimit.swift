@@ -42,15 +42,28 @@ enum KnownLimit: String, CaseIterable {
         case .numberOfAnUnmatchedID:
             return namesID
                 && shop.sales.filter { $0.id == sale.number }.contains { other in
-                    let news = shop.deliveries(of: other).map(\.report.news)
-                    return Self.trackedIDCouldBeANumber.applies(to: other, in: shop)
-                        || news.contains(.trackedRefund) && !news.contains(.purchase)
+                    Self.trackedIDCouldBeANumber.applies(to: other, in: shop)
+                        || Self.refundPrecedesAnOrder(of: other, or: sale, in: shop)
                 }
         case .saleStaysWithItsPayer:
             guard let history = shop.history, sale.payer != sale.buyer else { return false }
             let hasCounted = history.commands == .stripeFirst || beforeImport.contains { $0.topic == "stripe" }
             return sale.placed < importedAt && hasCounted
                 && !shop.deliveries(of: sale).contains { $0.arrival >= importedAt && $0.report.news.topic == "shop" }
+        }
+    }
+
+    /// Returns true if the tracker reports only the sale's refund, before the webhooks have shown both orders.
+    private static func refundPrecedesAnOrder(
+        of sale: InventedShop.Sale, or other: InventedShop.Sale, in shop: InventedShop
+    ) -> Bool {
+        guard let refund = shop.deliveries(of: sale).first(where: { $0.report.news.topic == "web" }),
+            refund.report.news == .trackedRefund
+        else { return false }
+        return ![sale, other].allSatisfy { order in
+            shop.deliveries(of: order).contains {
+                $0.arrival < refund.arrival && $0.report.news.topic == "shop" && $0.report.news != .signUp
+            }
         }
     }
 

@@ -2,6 +2,7 @@
 // the ledger. The first row that fits the resulting sale then decides what becomes of the event:
 //
 //     the sale                        treatment  example
+//     could be either of two orders   holdBack   A cookie's refund names 1305, one order's id and another's number.
 //     is just what the event says     keep       The charge ch_1 is the first record of its sale.
 //     has no report that may count    holdBack   A charge names no buyer, or its input has `overlap: all`.
 //     belongs to an erased customer   drop       Ann has been erased, and Stripe then refunds her charge.
@@ -47,7 +48,7 @@ extension RecordMapper {
             }
             let customer = Array(fields.bytes(pending.customer))
             let event = SaleEvent(pending: pending, report: report, rule: rule, customer: customer)
-            switch treatment(of: event, after: enter(event, in: ledger, policy)) {
+            switch treatment(of: event, ledger, policy) {
             case .keep: pendingEvents.append(pending)
             case .holdBack where report.isAnonymous: reason = .anonymousCustomer
             case .holdBack where router == nil: reason = .leftToShop
@@ -87,9 +88,12 @@ extension RecordMapper {
         ) { isBuyer(storedOwner(of: $0)) }
     }
 
-    /// Applies the first table at the top of this file.
-    private func treatment(of event: SaleEvent, after change: SaleLedger.Change?) -> Treatment {
-        guard let change, !standsAlone(event, after: change) else { return .keep }
+    /// Enters the event's report, and applies the first table at the top of this file.
+    private func treatment(of event: SaleEvent, _ ledger: SaleLedger, _ policy: SalePolicy) -> Treatment {
+        if ledger.isAmbiguousRefund(event.report, isSameBuyer: { buyerTest(event.rule)(storedOwner(of: $0)) }) {
+            return .holdBack
+        }
+        guard let change = enter(event, in: ledger, policy), !standsAlone(event, after: change) else { return .keep }
         guard let state = change.sale.state else { return .holdBack }
         let buyers = change.sale.buyers(mapping.identity) { report in
             guard report.isContinued(by: event.report) else { return storedOwner(of: report) }

@@ -89,6 +89,14 @@ package final class SaleLedger {
         sales(named: report.id, by: [report.role]).first { $0.reports.contains { $0.isContinued(by: report) } }
     }
 
+    /// Returns true for a tracker's refund without a purchase, if its name is one order's id and another's number, and its
+    /// buyer does not show which it means.
+    func isAmbiguousRefund(_ report: SaleReport, isSameBuyer: (SaleReport) -> Bool) -> Bool {
+        guard report.role == .tracker, report.status == .unknown, sale(of: report) == nil else { return false }
+        let orders = orders(namedLike: report).filter { $0.smallDrift != nil }
+        return orders.count > 1 && orders.count(where: isSameBuyer) != 1
+    }
+
     /// Returns true if the ledger has this report, with the same status and all its refunds.
     package func holds(_ report: SaleReport) -> Bool {
         let own = sale(of: report)?.reports.first { $0.isContinued(by: report) }
