@@ -11,8 +11,11 @@ struct JoinResult {
     var example = ""
     /// The payments that resemble an order, although nothing proves that they paid it.
     var suspects: [Sale] = []
-    /// The events that remove the second copy of a sale which rfmd has counted twice.
+    /// The events that take a sale away from a customer, because it has counted twice or for its payer. Their orders
+    /// follow those of the files in the ledger.
     var removals: [FinalOrder] = []
+    /// The ledger indexes of the orders that go from their payer to the shop's buyer.
+    var movedOrders: [Int32] = []
 }
 
 extension Importer {
@@ -86,9 +89,10 @@ extension Importer {
             text +=
                 "\(count) already known from another source, and will count once; for example, \(joinResult.example)\n"
         }
-        if !joinResult.removals.isEmpty {
-            text +=
-                "\(joinResult.removals.count.counted("sale has", "sales have")) counted twice so far, which is corrected\n"
+        let (moved, repeated) = (joinResult.movedOrders.count, joinResult.removals.count - joinResult.movedOrders.count)
+        if moved > 0 { text += "\(moved.counted("sale moves", "sales move")) from the payer to the shop's buyer\n" }
+        if repeated > 0 {
+            text += "\(repeated.counted("sale has", "sales have")) counted twice so far, which is corrected\n"
         }
         if joinResult.suspects.count > inFiles.suspects.count, let overlapWarning {
             text += "Warning: \(overlapWarning)\n"
@@ -126,13 +130,16 @@ extension Importer {
         liveSales.addJoins(of: reporter)
         let sales = reporter.joined.values.sorted { ($0.orderID, $0.key) < ($1.orderID, $1.key) }
         (ledger.names.saleIDs, paymentsByOrder) = ([:], [:])
-        let combined = sales.map { combinedOrder(of: $0, reporter) }
         let shared = sales.filter { $0.reports.count > 1 }
         joinResult = JoinResult(
             count: shared.count,
             example: shared.first.map { "'\($0.reports[1].id)' is the order '\($0.reports[0].id)'" } ?? "",
             suspects: known.sales.suspectedSales.filter { $0.state?.status == .counts },
-            removals: reporter.absorbed.compactMap { removal(of: $0, known) })
+            removals: reporter.absorbed.compactMap {
+                removal(of: $0, at: max($0.updatedAt + 1, environment.now), known)
+            })
+        for sale in sales { linkPayers(of: sale, reporter) }
+        let combined = sales.map { combinedOrder(of: $0, reporter) }
         // Without `identity` no link is sent, so the payments themselves go to the shop's customer.
         for order in reportedOrders.orders where links.identity == nil && isPayment(order.ledgerIndex) {
             let buyer = person(ledger.customerID(ofOrder: order.ledgerIndex))
@@ -144,18 +151,22 @@ extension Importer {
     private func combinedOrder(of sale: Sale, _ reporter: SaleReporter) -> FinalOrders.Join {
         let members = sale.reports.compactMap(reporter.order)
         var join = FinalOrders.Join(members: members.map(\.ledgerIndex))
-        linkPayers(of: sale, reporter)
         guard let state = sale.state else { return join }
-        let holder = reporter.known.holder(of: sale, links.identity)
+        let forms = [reporter.earlier[sale.key], sale].compactMap(\.self)
+        let holder = forms.compactMap { reporter.known.holder(of: $0, links.identity) }.first
         // If the files have only the payment, it is sent only for a refund that the shop has not reported.
         let addsRefund =
             state.status == .counts && holder != nil && state.returned > state.lead.returned ?? 0
             && sale.reports.allSatisfy { $0.currency == state.currency }
-        guard var order = reporter.order(of: state.lead) ?? members.first(where: { addsRefund && $0.returned > 0 })
+        // If a payment outweighs a failed order, that order still says whose sale it is.
+        let failedOrder = sale.reports[0].hasFailed ? reporter.order(of: sale.reports[0]) : nil
+        guard
+            var order = reporter.order(of: state.lead) ?? failedOrder
+                ?? members.first(where: { addsRefund && $0.returned > 0 })
         else { return join }
         let index = order.ledgerIndex
         let isAnonymous = reportedOrders.anonymousPayments[index] != nil
-        if isAnonymous && holder == nil { return join }
+        if isAnonymous && holder == nil && failedOrder == nil { return join }
         // The files may have an older state than the ledger.
         join.isCancelled = state.status != .counts
         (order.amount, order.returned) = (state.amount, join.isCancelled ? 0 : state.returned)
@@ -163,20 +174,63 @@ extension Importer {
         join.order = order
         join.keepsRefundDates = !sale.reports.contains { reporter.order(of: $0) == nil && $0.returned ?? 0 > 0 }
         if sale.orderID != ownID(index) { ledger.names.saleIDs[index] = sale.orderID }
-        paymentsByOrder[index] = members.last?.ledgerIndex
-        // The order must reach the customer who has it, even if no link unites them with the buyer in the files.
-        if let holder,
+        if index == failedOrder?.ledgerIndex && !join.isCancelled {
+            ledger.orders[Int(index)].currency = ledger.currency(state.currency)
+        }
+        var customer = ledger.orders[Int(failedOrder?.ledgerIndex ?? index)].customer
+        if let buyer = takeFromPayer(sale, reporter) {
+            customer = ledger.customer(buyer)
+            joinResult.movedOrders.append(index)
+        } else if let holder,
             isAnonymous || holder.report.id != ownID(index)
                 || holder.report.role == .tracker && !holder.report.isWaiting
         {
-            ledger.orders[Int(index)].customer = ledger.customer(holder.customer)
+            // The order must reach the customer who has it, even if no link unites them with the buyer in the files.
+            customer = ledger.customer(holder.customer)
             ledger.orders[Int(index)].isAlreadyKnown = true
+        }
+        for member in [order, failedOrder].compactMap(\.self) {
+            ledger.orders[Int(member.ledgerIndex)].customer = customer
+            paymentsByOrder[member.ledgerIndex] = members.last?.ledgerIndex
         }
         return join
     }
 
+    /// Removes the sale from a payer or a cookie that is not the shop's buyer, and returns that buyer. Returns nil if the
+    /// sale stays where it is, as it does without `identity`, where two ids may well be one person's.
+    private func takeFromPayer(_ sale: Sale, _ reporter: SaleReporter) -> String? {
+        guard links.identity != nil, sale.reports[0].role == .shop, let buyer = reporter.buyer(of: sale.reports[0]),
+            let earlier = reporter.earlier[sale.key], let payer = reporter.known.holder(of: earlier, links.identity),
+            payer.report.role != .shop, person(payer.customer) != person(buyer)
+        else { return nil }
+        // An account keeps the sale unless its address is another, because the files may only lack that account's id.
+        let isAccount = !payer.report.hasWeakBuyer && CustomerIDKind(payer.customer) != .emailAddress
+        if isAccount && aliases.mayBeOnePerson([Array(payer.customer.utf8)], [Array(buyer.utf8)], isBuyerKnown: true) {
+            return nil
+        }
+        // If the two are merged later, the order outlasts a removal of the same time.
+        guard let removal = removal(of: earlier, at: sale.updatedAt, reporter.known) else { return nil }
+        joinResult.removals.append(removal)
+        return buyer
+    }
+
+    /// Returns true for an order that has failed, although it names a payment or has been joined to one. rfmd must learn
+    /// its buyer, because the payment counts for them.
+    func hasFailedDespitePayment(_ index: Int32) -> Bool {
+        let isJoined = paymentsByOrder[index] != nil
+        return ledger.orders[Int(index)].hasFailed && !isPayment(index)
+            && (isJoined || ledger.names.paymentIDs[index] != nil)
+    }
+
+    /// The ids and the buyers of those orders.
+    package var failedOrdersWithPayments: [(order: String, customer: String)] {
+        reportedOrders.cancellations.map(\.ledgerIndex)
+            .filter { hasFailedDespitePayment($0) && !links.erasedOrders.contains($0) }
+            .map { (ownID($0), customer(of: ledger.orders[Int($0)])) }
+    }
+
     /// Returns the cancellation that takes a sale away from the customer for whom it has counted.
-    private func removal(of sale: Sale, _ known: KnownSales) -> FinalOrder? {
+    private func removal(of sale: Sale, at time: Int64, _ known: KnownSales) -> FinalOrder? {
         guard let lead = sale.state?.lead, let holder = known.holder(of: sale, links.identity) else { return nil }
         var entry = Order(id: sale.orderID, table: 0, row: 0)
         (entry.customer, entry.currency) = (ledger.customer(holder.customer), ledger.currency(lead.currency))
@@ -184,7 +238,7 @@ extension Importer {
         ledger.orders.append(entry)
         return FinalOrder(
             ledgerIndex: Int32(ledger.orders.count - 1), time: lead.occurredAt, amount: 0, returned: 0,
-            updatedAt: max(sale.updatedAt + 1, environment.now))
+            updatedAt: time)
     }
 
     // MARK: Payers
@@ -209,7 +263,8 @@ extension Importer {
         for payer in buyers where payer.report.role != .shop && payer.isWeak {
             let address = reporter.order(of: payer.report).flatMap(payerAddress).map { [Array($0.utf8)] } ?? []
             // Without `identity`, the links do not hold the addresses of the shop's accounts.
-            guard aliases.mayBeOnePerson([payer.id] + address, [buyer.id], isBuyerKnown: links.identity != nil)
+            let isBuyerKnown = links.identity != nil && buyer.report.status != .pending && !buyer.report.hasFailed
+            guard aliases.mayBeOnePerson([payer.id] + address, [buyer.id], isBuyerKnown: isBuyerKnown)
             else { continue }
             links.add(
                 payer: String(decoding: payer.id, as: UTF8.self), to: String(decoding: buyer.id, as: UTF8.self),

@@ -96,6 +96,11 @@ struct ImportOwnerRegistration {
                     updatedAt: movesOrders ? updatedAt : nil)
                 try write(record.key, record.value)
             }
+            let unpaid = RecordMapper.pendingShop(of: shops.shop)
+            for (order, customer) in importer.failedOrdersWithPayments where stored.owners[unpaid]?[order] == nil {
+                let record = OrderOwnerEncoder.record(shop: unpaid, order: order, customer: customer)
+                try write(record.key, record.value)
+            }
             if count == 0 { return true }
             try producer.flush()
             try IntakeTopic(name: partition.topic, client: client).restartIntake()

@@ -7,16 +7,11 @@ enum KnownLimit: String, CaseIterable {
     case nameOfALookalike = "a purchase may join another order that has its name, its amount and its time"
     case equalSalesWithinAnHour = "overlap: likely cannot tell apart a buyer's equal sales within an hour"
     case exportLacksTrackedID = "an export without ids cannot show whose order a purchase names"
-    case saleStaysWithItsPayer = "an import does not take a sale away from a payer with another address"
     case numberOfAnUnmatchedID =
         "an unmatched purchase or refund may reach the order whose number is the id that it names"
 
     func applies(to sale: InventedShop.Sale, in shop: InventedShop) -> Bool {
         let news = shop.deliveries(of: sale).map(\.report.news).filter { $0 != .signUp }
-        let importedAt = shop.history?.exportedAt ?? 0
-        var beforeImport: [InventedShop.News] {
-            shop.deliveries(of: sale).filter { $0.arrival < importedAt }.map(\.report.news)
-        }
         let namesID = shop.trackedName == .id && shop.numbering != .same
         func hasLookalike(within seconds: Int, _ condition: (InventedShop.Sale) -> Bool) -> Bool {
             shop.sales.contains {
@@ -45,11 +40,6 @@ enum KnownLimit: String, CaseIterable {
                     Self.trackedIDCouldBeANumber.applies(to: other, in: shop)
                         || Self.refundPrecedesAnOrder(of: other, or: sale, in: shop)
                 }
-        case .saleStaysWithItsPayer:
-            guard let history = shop.history, sale.payer != sale.buyer else { return false }
-            let hasCounted = history.commands == .stripeFirst || beforeImport.contains { $0.topic == "stripe" }
-            return sale.placed < importedAt && hasCounted
-                && !shop.deliveries(of: sale).contains { $0.arrival >= importedAt && $0.report.news.topic == "shop" }
         }
     }
 

@@ -73,6 +73,20 @@ import Worker
     }
 
     #if SLOW_TESTS
+    @Test(arguments: ["processing", "failed"], ["cus_bo", nil])
+    func aSaleGoesToItsBuyerWhoeverHasPaid(status: String, payer: String?) throws {
+        let other = "\n2503,processing,\(S.time(60)),8,cy@example.org,5.00,EUR,"
+        let orders = order().replacing("processing", with: status) + other
+        let charge = S.charge("ch_000000001", customer: payer, email: "bo@example.org")
+        let payment = payments("ch_000000001,\(S.time(10)),42.95,0,eur,Paid,\(payer ?? ""),bo@example.org,")
+        let expected = ["7 1 4295", "8 1 500"]
+        #expect(try buyers(after: [charge], importing: [orders]) == expected)
+        #expect(try buyers(after: [charge], importing: [orders], [orders], [payment]) == expected)
+        #expect(try buyers(after: [], importing: [payment], [orders], [orders, payment]) == expected)
+        #expect(try buyers(after: [], importing: [orders], [payment]) == expected)
+        #expect(try buyers(after: [], importing: [orders, payment]) == expected)
+    }
+
     @Test func anAnonymousPaymentsRefundReachesItsOrder() throws {
         let export = payments(
             "ch_000000001,\(S.time(5)),42.95,10.00,eur,Paid,,,",

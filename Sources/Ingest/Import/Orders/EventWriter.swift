@@ -116,9 +116,10 @@ extension Importer {
         let currency = order.currency < 0 ? nil : ledger.currencies[Int(order.currency)]
         // The event is the order's state at export time. It supersedes every record about the order up to that time.
         let updatedAt = state.updatedAt
-        append(
-            "order", "\(orderID(state.ledgerIndex))@\(updatedAt)", of: state.ledgerIndex, state.time, state.amount,
-            to: buffer)
+        // As in the intake's events, the id of a removal is that of its order. A later import recognises it by that.
+        let isRemoval = isCancelled && state.ledgerIndex >= joinResult.removals.first?.ledgerIndex ?? .max
+        let id = orderID(state.ledgerIndex) + (isRemoval ? "" : "@\(updatedAt)")
+        append("order", id, of: state.ledgerIndex, state.time, state.amount, to: buffer)
         if !isCancelled && (tables[Int(order.table)].reportsRefunds || state.returned > 0) {
             buffer.append(contentsOf: ",\"returned\":")
             let returned = state.returned + min(state.unlistedRefunds, max(0, state.remaining))

@@ -29,7 +29,10 @@ package struct KnownSales {
 
     func owner(of order: String) -> Owner? { allShops.lazy.compactMap { owners[$0]?[order] }.first }
 
-    func buyer(of report: SaleReport) -> String? { owners[report.shop]?[report.id]?.customer }
+    /// Returns the customer whom the report's source has named, even if the order is unpaid.
+    func buyer(of report: SaleReport) -> String? {
+        (owners[report.shop]?[report.id] ?? owners[RecordMapper.pendingShop(of: report.shop)]?[report.id])?.customer
+    }
 
     /// Returns the customer for whom rfmd has counted a sale, and the report that named them.
     func holder(of sale: Sale, _ identity: IdentityPolicy?) -> (report: SaleReport, customer: String)? {

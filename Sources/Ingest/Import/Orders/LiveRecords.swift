@@ -126,6 +126,9 @@ package final class LiveRecords {
             if let other = owners.updateValue(owner, forKey: index), other.customer != owner.customer {
                 otherOwners[index, default: []].append(other)
             }
+        } else if ledger.index(ofCustomer: customer) != owners[index]?.customer {
+            // An import may have taken the order from its payer, whose removal is still to be read.
+            otherOwners[index, default: []].insert(Owner(customer: ledger.customer(customer), isLive: false), at: 0)
         }
         return true
     }
@@ -145,7 +148,9 @@ package final class LiveRecords {
         movedOrders.insert(index)
         guard let former = ledger.index(ofCustomer: survivor(of: customer)) else { return }
         otherOwners[index]?.removeAll { $0.customer == former }
-        if owners[index]?.customer == former, let other = otherOwners[index]?.popLast() { owners[index] = other }
+        guard owners[index]?.customer == former else { return }
+        // If the new owner's record is still to be read, it must win even if it is an import's.
+        owners[index] = otherOwners[index]?.popLast() ?? Owner(customer: former, isLive: false)
     }
 
     /// Adds the customer that the intake has stored for an order. A later call for the same order wins.
@@ -218,6 +223,7 @@ package final class LiveRecords {
     /// twice.
     package func reconcile() throws(Refusal) -> String {
         adoptStoredOwners()
+        for index in importer.joinResult.movedOrders { owners[index] = nil }
         let matchedIDs = matchedCustomers()
         if let problem = mismatch(matchedIDs) { throw Refusal(problem) }
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.
@@ -262,7 +268,9 @@ package final class LiveRecords {
         }
         // Sent events move no orders, so a shared number stays as the shop and earlier imports have it.
         for index in unusedSuffixes.values { ledger.sharedNumbers.suffixes[index] = nil }
-        importer.selectCancellations { self.ledger.orders[Int($0.ledgerIndex)].isAlreadyKnown }
+        importer.selectCancellations {
+            ledger.orders[Int($0.ledgerIndex)].isAlreadyKnown || importer.hasFailedDespitePayment($0.ledgerIndex)
+        }
         importer.links.postponesAllLinks = isTruncated
         importer.markErasedOrders()
         return summary(renamed, keptFromEarlierImport)

@@ -12,6 +12,8 @@ struct SaleReporter {
     private(set) var joined: [UInt64: Sale] = [:]
     /// The sales that rfmd has counted, and that have turned out to repeat another.
     private(set) var absorbed: [Sale] = []
+    /// The joined sales that rfmd already has, as they were before the import, by key.
+    private(set) var earlier: [UInt64: Sale] = [:]
     /// The orders that have been entered, by role and id.
     private var entered: [SaleRole: [String: FinalOrder]] = [:]
 
@@ -95,6 +97,9 @@ struct SaleReporter {
                 isBuyer(buyer(of: $0), of: order)
             }
             if before.isEmpty { newSales.insert(sale.key) }
+            if sale.reports.count > 1 && earlier[sale.key] == nil && !newSales.contains(sale.key) {
+                earlier[sale.key] = before.first { $0.key == sale.key }
+            }
             for old in before where old.key != sale.key {
                 joined[old.key] = nil
                 if old.state?.status == .counts && !newSales.contains(old.key) { absorbed.append(old) }

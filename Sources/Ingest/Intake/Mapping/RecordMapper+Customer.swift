@@ -87,7 +87,7 @@ extension RecordMapper {
         }
     }
 
-    static func pendingShop(of shop: String) -> String { shop + "/pending" }
+    package static func pendingShop(of shop: String) -> String { shop + "/pending" }
 
     /// Returns the name under which `owners` stores this shop's provisional or final owners.
     private func shopName(isProvisional: Bool) -> String { isProvisional ? pendingShop : mapping.shop }
