@@ -260,15 +260,17 @@ extension Importer {
     private func linkPayers(of sale: Sale, _ reporter: SaleReporter) {
         let buyers = sale.buyers(nil) { report in reporter.buyer(of: report).map { Array($0.utf8) } }
         guard let buyer = buyers.first, buyer.report.role == .shop else { return }
+        let buyerID = String(decoding: buyer.id, as: UTF8.self)
         for payer in buyers where payer.report.role != .shop && payer.isWeak {
             let address = reporter.order(of: payer.report).flatMap(payerAddress).map { [Array($0.utf8)] } ?? []
             // Without `identity`, the links do not hold the addresses of the shop's accounts.
             let isBuyerKnown = links.identity != nil && buyer.report.status != .pending && !buyer.report.hasFailed
-            guard aliases.mayBeOnePerson([payer.id] + address, [buyer.id], isBuyerKnown: isBuyerKnown)
-            else { continue }
-            links.add(
-                payer: String(decoding: payer.id, as: UTF8.self), to: String(decoding: buyer.id, as: UTF8.self),
-                at: payer.report.occurredAt)
+            if aliases.mayBeOnePerson([payer.id] + address, [buyer.id], isBuyerKnown: isBuyerKnown) {
+                links.add(payer: String(decoding: payer.id, as: UTF8.self), to: buyerID, at: payer.report.occurredAt)
+            } else if links.identity != nil, let payment = reporter.order(of: payer.report) {
+                // The intake may never learn this payer's address. If it had their id, it would link them to the buyer.
+                ledger.orders[Int(payment.ledgerIndex)].customer = ledger.customer(buyerID)
+            }
         }
     }
 

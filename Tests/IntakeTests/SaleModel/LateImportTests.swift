@@ -25,14 +25,18 @@ import Worker
             + rows.joined(separator: "\n")
     }
 
-    /// Delivers the webhooks, and then sends each command's files. Returns the customers who have orders.
-    private func buyers(after webhooks: [S.Record], importing commands: [String]...) throws -> [String] {
+    /// Delivers the webhooks, and then sends each command's files. The `later` webhooks follow.
+    /// Returns the customers who have orders.
+    private func buyers(after webhooks: [S.Record], importing commands: [String]..., then later: [S.Record] = []) throws
+        -> [String]
+    {
         let intake = RestartingIntake(try S(settings: "data: \(folder.url("data").path)\nidentity: {}").configuration)
         let now = Int64(S.start + S.day) * 1_000
         try intake.commit(webhooks.map { ($0.topic, CopiedRecord(value: Array($0.json.utf8))) }, at: now)
         for files in commands {
             try intake.send(files: files.enumerated().map { try folder.write($1, to: "\($0).csv") }, at: now)
         }
+        try intake.commit(later.map { ($0.topic, CopiedRecord(value: Array($0.json.utf8))) }, at: now)
         try intake.finishMerges()
         return intake.customers.filter { $0.orders > 0 }.map { "\($0.id) \($0.orders) \($0.spend)" }
     }
@@ -85,6 +89,14 @@ import Worker
         #expect(try buyers(after: [], importing: [payment], [orders], [orders, payment]) == expected)
         #expect(try buyers(after: [], importing: [orders], [payment]) == expected)
         #expect(try buyers(after: [], importing: [orders, payment]) == expected)
+    }
+
+    @Test func aLaterWebhookLinksNoImportedStrangerToTheBuyer() throws {
+        let payment = payments("ch_000000001,\(S.time(10)),42.95,0,eur,Paid,cus_bo,bo@example.org,")
+        let renewal = S.charge("ch_2", number: nil, customer: "cus_bo", email: "bo@example.org", cents: 900)
+        let found = try buyers(
+            after: [], importing: [order()], [payment], then: [S.order(charge: "ch_000000001"), renewal])
+        #expect(found == ["7 1 4295", "cus_bo 1 900"])
     }
 
     @Test func anAnonymousPaymentsRefundReachesItsOrder() throws {
