@@ -99,6 +99,18 @@ import Worker
         #expect(found == ["7 1 4295", "cus_bo 1 900"])
     }
 
+    @Test func anOrderReplacesNoPurchaseThatHasItsIDAsANumber() throws {
+        let export = """
+            Order ID,Order Number,Order Status,Order Date,Customer User ID,Email (Billing),Order Total Amount,Currency
+            2502,2490,processing,\(S.time(-9_000)),8,bo@example.org,5.00,EUR
+            2514,2502,processing,\(S.time(0)),7,ann@example.org,42.95,EUR
+            """
+        let unpaid = S.order(2_514, status: "pending", charge: "", updated: 0)
+        for webhooks in [[S.tracked()], [S.tracked(), unpaid, S.order(2_514)]] {
+            #expect(try buyers(after: webhooks, importing: [export], [export]) == ["7 1 4295", "8 1 500"])
+        }
+    }
+
     @Test func anAnonymousPaymentsRefundReachesItsOrder() throws {
         let export = payments(
             "ch_000000001,\(S.time(5)),42.95,10.00,eur,Paid,,,",

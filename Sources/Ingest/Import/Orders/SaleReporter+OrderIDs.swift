@@ -15,20 +15,33 @@ extension SaleReporter {
         // Two orders may resemble the same earlier one. Only the stronger takes its id, or one would replace the other.
         let strongest = Dictionary(twins.compactMap { $0.map { ($0.id, $0.strength) } }, uniquingKeysWith: max)
         let (formerIDs, ledger) = (formerIDs(of: orders), importer.ledger)
+        let numbers = Set(ledger.names.numbers.values)
         var changes: [(own: String, known: String)] = []
         for (entry, twin) in zip(orders, twins) {
             let (index, report) = (entry.order.ledgerIndex, report(of: entry))
             let twinID = twin.flatMap { $0.strength == strongest[$0.id] ? $0.id : nil }
             let others = twinID == nil ? earlierOrders(namedLike: report) : []
             let knownID = twinID ?? (others.isEmpty ? formerIDs[index] : nil)
-            let id = knownID ?? report.freeID(among: others)
+            let isTaken = mayBePurchaseOfAnother(report, numbers: numbers)
+            let id = knownID ?? (isTaken ? report.id + "/id" : report.freeID(among: others))
             if id == report.id { continue }
             if knownID != nil { changes.append((report.id, id)) }
-            if knownID != nil && report.hasOwnNumber { ledger.names.ownIDs[index] = report.ownID }
+            if report.hasOwnNumber { ledger.names.ownIDs[index] = report.ownID }
             (ledger.orders[Int(index)].id, ledger.sharedNumbers.suffixes[index]) = (id, nil)
             ledger.names.numbers[index] = report.numbers.first
         }
         return changes
+    }
+
+    /// Returns true for a new order whose id a tracker has used, perhaps as the number of another order. `numbers` are
+    /// those in the files.
+    private func mayBePurchaseOfAnother(_ order: SaleReport, numbers: Set<String>) -> Bool {
+        guard order.hasOwnNumber, known.buyer(of: order) == nil, known.owners[""]?[order.id] == nil else {
+            return false
+        }
+        return known.sales.sales(named: order.id, by: [.tracker]).contains { sale in
+            numbers.contains(order.ownID) || sale.reports.contains { $0.numbers.contains(order.ownID) }
+        }
     }
 
     private func earlierOrders(namedLike report: SaleReport) -> [SaleReport] {
