@@ -302,6 +302,11 @@ import Worker
         }
     }
 
+    @Test func aPurchaseTiesNoChargeToTheOrderWhoseIDIsItsNumber() throws {
+        let earlier = S.order(2_502, number: "2501", total: "19.00", charge: "ch_0")
+        try expect([earlier, S.charge(), S.tracked(user: "7", total: "42.95")], ["7 2 6195"])
+    }
+
     @Test func twoShopsMayUseTheSameNumbers() throws {
         let shops = ["de", "fr"].map { "{ topic: \($0), format: woocommerce, shop: \($0), prefix: \($0)- }" }
         let records = [

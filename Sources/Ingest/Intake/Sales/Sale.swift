@@ -79,6 +79,8 @@ package struct Sale: Equatable, Sendable {
     }
 
     private static func excludes(_ a: SaleReport, _ b: SaleReport) -> Bool {
+        // A purchase's name may fit both, but must not tie them together.
+        if a.paysAnother(than: b) || b.paysAnother(than: a) { return true }
         guard a.role == .tracker && b.role == .tracker else { return a.role == .shop && b.role == .shop }
         // A page and a server may report one purchase to the same tracker, and spell its id differently.
         return a.shop == b.shop && a.status == b.status && SaleReport.plain(a.id) != SaleReport.plain(b.id)

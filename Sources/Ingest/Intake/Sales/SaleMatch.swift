@@ -119,6 +119,12 @@ extension SaleReport {
         hasSameAmount(as: other) && abs(occurredAt - other.occurredAt) <= SaleMatch.likelyWindow && !contradicts(other)
     }
 
+    /// Returns true for a payment that names another order than this one, whose id may be that order's number.
+    func paysAnother(than order: SaleReport) -> Bool {
+        role == .payments && status == .counts && order.smallDrift != nil && numbers == [order.ownID]
+            && !order.references.contains(ownID) && contradicts(order)
+    }
+
     fileprivate func hasSameAmount(as other: SaleReport) -> Bool {
         amount > 0 && currency == other.currency && [other.amount, other.earlierAmount].contains(amount)
     }
