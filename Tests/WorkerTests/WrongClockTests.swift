@@ -75,9 +75,9 @@ import Threads
         #expect(clock.now() == leapt && !clock.isHeld)
     }
 
-    @Test(arguments: [false, true]) func aClickDuringAHoldKeepsOnlyADateOfItsOwn(hasOwnDate: Bool) throws {
+    @Test(arguments: [false, true]) func aClickDuringAHoldKeepsOnlyADateThatHasNotLeapt(hasLeapt: Bool) throws {
         let (applier, leapt) = (try Self.applier(), Self.now + 60 * Self.day)
-        let date = hasOwnDate ? leapt - 1_000 : leapt
+        let date = hasLeapt ? leapt - 1_000 : Self.now + Self.day
         var slice = Slice(version: .zero, wallTime: Self.now, caughtUpAt: nil, ranges: [])
         slice.leaptTo = leapt
         let click = #"{"type":"click","event_id":"e","customer_id":"c","occurred_at":"\#(CivilTime.text(date))"}"#
@@ -89,7 +89,7 @@ import Threads
         try #require(disposition == .accepted)
         #expect(applier.engine.clock == Self.now)
         applier.engine.finishSlice(advancingTo: leapt)
-        #expect(CustomerReader(applier.engine).features(0).lastEvent == (hasOwnDate ? date : Self.now))
+        #expect(CustomerReader(applier.engine).features(0).lastEvent == (hasLeapt ? Self.now : date))
     }
 
     /// The clock is not steady just after start-up, or while a jump is unconfirmed.
