@@ -140,6 +140,26 @@ def test_a_click_with_the_new_date_holds_up_no_order(shop: Shop) -> None:
     assert not has_problem(shop, "state_ahead")
 
 
+def test_a_grant_with_the_new_date_overrides_no_later_refusal(shop: Shop) -> None:
+    def say(name: str, day: int, **attributes: object) -> None:
+        event = {"type": "profile", "event_id": str(day), "customer_id": name, "attributes": attributes}
+        expect(shop.post(event | {"occurred_at": instant(START + day * DAY)}), 200)
+
+    def matches(condition: str) -> bool:
+        return '"customer_id":"ann"' in shop.rfmd(f"query --json '{condition}'", None)
+
+    open_shop(shop, identity={}, attributes={"email": "contact", "marketing": "consent"})
+    say("ann", -1, email="home@shop.example", marketing=False)
+    restart_on(shop, 400)
+    # The intake passes an address's grant on to the customers who use that address.
+    say("home@shop.example", 400, marketing=True)
+    shop.wait_for("the grant", lambda: matches("customer.marketing"))
+    order(shop, "home@shop.example", START)
+    restart_on(shop, 1)
+    say("ann", 1, marketing=False)
+    shop.wait_for("the refusal", lambda: matches("customer.marketing == false"))
+
+
 def test_a_quiet_shop_needs_no_confirmation(shop: Shop) -> None:
     open_shop(shop)
     for day in 25, 50:

@@ -6,6 +6,9 @@ import Model
 package final class ConsentReader {
     private let decoder: RecordDecoder
     private let schema: PortraitSchema
+    /// Set while a leap of the clock is held. A grant that is dated after `start` counts from `knownTime`, as in the
+    /// shard. It would otherwise override every refusal until its date.
+    package var leap: (start: Int64, knownTime: Int64)?
 
     /// `topic` is the one that the intake writes its events to. Returns nil if no consent is declared.
     package init?(_ version: Version, topic: String) {
@@ -32,8 +35,13 @@ package final class ConsentReader {
         if decoder.event.pointee.occurredAt > now { _ = decoder.redateUnsubscribe(to: min(receivedAt, now)) }
         let decoded = decoder.event.pointee
         let update = PortraitUpdate(decoded.portrait)
-        let statements = update.statements(
+        var statements = update.statements(
             schema, at: decoded.occurredAt, isLiveProfile: decoded.kind == .profile && !event.isBackfill)
+        if let leap, decoded.occurredAt > leap.start {
+            for index in statements.indices where !statements[index].isRefusal {
+                statements[index].time = leap.knownTime
+            }
+        }
         let contacts = update.filter { $0.kind == .text && schema.attributes[$0.field].type == .contact }
         return (ContactHistory(statements: statements), contacts.map { Array($0.bytes) })
     }

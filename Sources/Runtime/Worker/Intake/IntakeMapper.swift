@@ -23,6 +23,11 @@ final class IntakeMapper {
             let (now, leaptTo) = clock.read()
             (wallTime, knownTime) = (leaptTo ?? now, now)
         }
+
+        /// During a held leap, the dates after `start` may come from the clock that has leapt.
+        var leap: (start: Int64, knownTime: Int64)? {
+            wallTime == knownTime ? nil : (start: wallTime - RecordApplier.clockTolerance, knownTime: knownTime)
+        }
     }
 
     private let mappers: [String: RecordMapper]
@@ -63,6 +68,7 @@ final class IntakeMapper {
         guard let mapper = mappers[partition.topic] else { preconditionFailure("every source must have a mapping") }
         let (usedBefore, source) = (used, watch[partition.topic])
         defer { reporter.countUsed(partition.topic, records: used - usedBefore) }
+        identity?.router.consents?.leap = now.leap
         for (count, record) in records.enumerated() {
             // Another thread fetched the records, so they are not in this processor's cache.
             if count + 4 < records.count, let value = records[records.startIndex + count + 4].value {

@@ -168,11 +168,11 @@ package final class RecordApplier {
         return apply(input, at: usesWallClock ? min(knownAt, context.now) : event.pointee.occurredAt)
     }
 
-    /// Gives the known time to a click or a profile whose only date is the stamp of a clock that has leapt. It would
-    /// otherwise override all others until that date. A refusal keeps the stamp, so that no earlier grant can lift it.
+    /// Gives the known time to a click or a profile that bears the date of a held leap. If that date is wrong, the event
+    /// would override all others until then. A refusal keeps its date, so that no earlier grant can lift it.
     @inline(never)
     private func removeLeap(from input: inout EngineInput, _ context: RecordContext) {
-        guard input.kind == .click || input.kind == .profile, input.occurredAt == context.timestamp,
+        guard input.kind == .click || input.kind == .profile,
             input.occurredAt > context.wallTime - RecordApplier.clockTolerance
         else { return }
         let update = PortraitUpdate(input.portrait)
