@@ -119,6 +119,13 @@ extension CustomerRouter {
         #expect(router.send(.erase, "d") == ["erasure_off"])
     }
 
+    @Test func anErasureUnderAWrongClockDoesNotUseUpTheLimit() {
+        let (router, day) = (CustomerRouter(maxIDs: 9), Int64(86_400_000))
+        router.send(.erase, "a", now: 400 * day)
+        router.send(.erase, "b", now: day)
+        #expect(router.send(.erase, "c", now: 2 * day) == ["erase c"])
+    }
+
     @Test func aRequestOverTheLimitErasesNobodyWhenItIsReadAgain() {
         let first = CustomerRouter(maxIDs: 9)
         for id in ["a", "b", "c"] { first.send(.erase, id) }

@@ -1,8 +1,10 @@
 """The machine's clock leaps by months, rightly or wrongly. A customer is lost after 45 days without an order."""
 
 import pathlib
+import re
 
 from health import kinds
+from host import query_log
 from processes import request
 from served_shop import Shop, expect, expect_words
 from silence import instant
@@ -158,6 +160,19 @@ def test_a_grant_with_the_new_date_overrides_no_later_refusal(shop: Shop) -> Non
     restart_on(shop, 1)
     say("ann", 1, marketing=False)
     shop.wait_for("the refusal", lambda: matches("customer.marketing == false"))
+
+
+def test_a_wrong_clock_dates_no_erasure(shop: Shop) -> None:
+    open_shop(shop, erasure={"within": "30d"})
+    restart_on(shop, 400)
+    order(shop, "gus", START)
+    expect_words(shop.rfmd("erase ann --yes", 1), "nobody was erased", "--clock-is-right")
+    restart_on(shop, 1)
+    shop.rfmd("erase ann --yes")
+    # After a move, an erasure drops all records up to the latest timestamp that it has stored.
+    query = "SELECT bytes FROM batches WHERE id >> 44 IN (SELECT id FROM partitions WHERE topic = 'rfm.erased')"
+    stamps = [int(each) for (batch,) in query_log(shop.data, query) for each in re.findall(rb"@=(\d{10})", batch)]
+    expect([(each - START) // DAY for each in stamps], [1])
 
 
 def test_a_quiet_shop_needs_no_confirmation(shop: Shop) -> None:

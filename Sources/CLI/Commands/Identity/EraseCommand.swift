@@ -4,6 +4,7 @@
 import Config
 import DeadLetters
 import Delivery
+import Folders
 import Identity
 import Intake
 import Model
@@ -13,6 +14,7 @@ import Processes
 import Queries
 import Repairs
 import TextIO
+import Threads
 import Worker
 
 struct EraseCommand {
@@ -43,6 +45,10 @@ struct EraseCommand {
 
     private func erase() throws {
         guard let policy = configuration.erasure else { throw invocation.missingFeature("erasure: { within: 30d }") }
+        // With a wrong clock, the cutoff would drop the person's new orders until that date.
+        if TrustedClock(known: KnownTime(configuration.settings)).isHeld {
+            throw TextFailure(text: "nobody was erased, because the clock has leapt ahead: \(KnownTime.remedy)")
+        }
         let topics = try LiveTopics(configuration, .terminal, forIdentity: true)
         defer { topics.close() }
         let (aliases, alreadyErased) = (try topics.aliases(), try topics.erased())

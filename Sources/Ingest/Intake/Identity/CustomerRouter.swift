@@ -432,7 +432,8 @@ package final class CustomerRouter {
     /// Counts an erasure towards `erasure.max_per_hour`. Throws at that limit, or if the request was rejected before.
     private func countErasure(_ request: Digest?, at now: Int64) throws(Rejection) {
         if let request, case let reason?? = erased.declined[request] { throw Rejection(reason) }
-        recentErasures = recentErasures.drop { now - $0 >= 3_600_000 }
+        // A time from a clock that was ahead would otherwise keep all later ones from expiring.
+        recentErasures = recentErasures.drop { abs(now - $0) >= 3_600_000 }
         guard recentErasures.count < erasure?.maxPerHour ?? 0 else { throw Rejection(.limitErasures) }
         recentErasures.append(now)
     }

@@ -81,7 +81,7 @@ final class IntakeMapper {
                 return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
             }
             identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
-            identity?.noteRead(timestamp, now: now.wallTime, &batch)
+            identity?.noteRead(timestamp, now: now.knownTime, &batch)
             let arrivedAt = usesWallClock ? min(timestamp, now.knownTime) : nil
             if headers.isEmpty, let value = record.value,
                 let event = passThrough(value, timestamp, now.wallTime, mapper)
