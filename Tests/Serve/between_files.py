@@ -167,6 +167,15 @@ def test_an_old_order_in_an_input_does_not_start_the_clock(shop: Shop) -> None:
         expect("wait for the next file" in shop.rfmd("status", None), stands_still)
 
 
+def test_the_file_that_confirms_a_leap_moves_the_time(shop: Shop) -> None:
+    till = open_shop(shop, [("ann", -1), ("regular", 0)])
+    shop.stop()
+    shop.clock.set(END + 36 * DAY)
+    shop.start()
+    till.send(export(till, [("regular", day) for day in range(7, 36, 7)], today=36))
+    shop.wait_for("the warning", lambda: ("ann", "rfm.churn.warning.raised.v1") in warnings_and_actions(till))
+
+
 def drop_last_batch(shop: Shop) -> None:
     """Leaves `rfm.requests` as an import does that is killed before its last commit."""
     with contextlib.closing(sqlite3.connect(shop.data / "log.db")) as database, database:

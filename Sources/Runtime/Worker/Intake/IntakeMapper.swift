@@ -97,7 +97,8 @@ final class IntakeMapper {
             if !headers.isEmpty, partition.topic == requestsTopic, let mark = ControlRecord(record.value),
                 mark.kind == .importBegins || mark.kind == .importEnds
             {
-                watch.note(importMark: mark, arrivedAt: arrivedAt)
+                // The mark has the date of an order, which a held leap must not cut short.
+                watch.note(importMark: mark, arrivedAt: usesWallClock ? min(timestamp, now.wallTime) : nil)
                 addAnnouncements(timestamp, to: &batch)
                 continue
             }
