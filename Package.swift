@@ -190,7 +190,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Intake", "Tables", "Import",
                 "Worker", "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup",
-                "Offline", "Folders", "Topics", "DeadLetters", "Refits",
+                "Offline", "Folders", "Topics", "DeadLetters", "Refits", "Queries",
             ]),
         library(
             "Operations/Setup",

@@ -65,6 +65,15 @@ def test_after_one_event_every_shard_announces_the_fit(shop: Shop) -> None:
     expect_words(output, "causes about 20 events")
 
 
+def test_an_import_counts_the_events_of_its_fit(shop: Shop) -> None:
+    till = open_shop(shop)
+    buy(till, "new", 1)
+    output = shop.rfmd(till.export(HISTORY, START, announces=False) + " --fit")
+    await_fitted_tiers(shop)
+    expect(tier_changes(till), [*TOP, "new"])
+    expect_words(output, "causes about 20 events")
+
+
 def test_a_restore_does_not_hide_the_earlier_events(shop: Shop) -> None:
     till = open_shop(shop)
     buy(till, "new", 1)

@@ -8,6 +8,7 @@ import Engine
 import Import
 import Intake
 import Model
+import Queries
 import Refits
 import Rules
 import Threads
@@ -41,12 +42,12 @@ struct ImportFitter {
         if let existing = try topic.read().fits.inForce(for: configuration.compiled) {
             report("The rules already have a fit (\(existing.fit.id)), which stays in force\n")
         } else {
-            var fit = self.fit(on: importer, input: input)
+            let fit = fit(on: importer, input: input)
             if let reason = fit.reasonNotToApply(for: configuration.rules) {
                 return report("The orders will be sent without a fit: \(reason)\n")
             }
-            fit.isSilent = FirstFit.isSilent(configuration, client)
-            try topic.publish(fit)
+            let runner = CustomerQueryRunner(configuration, options.reporter)
+            try topic.publish(FirstFit.prepare(fit, configuration, client, runner, report: report))
             report("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer"))\n")
         }
         // Wait for an existing fit too, because an earlier run may have published it and then given up waiting.

@@ -1,10 +1,11 @@
-// Decides whether a shop's first fit is silent (docs/tasks/fit-the-model.md).
+// Decides whether a shop's first fit is silent, and says what it causes (docs/tasks/fit-the-model.md).
 //
 // That fit replaces provisional tiers. If nobody has received those, its changes are no news. A shard knows only its
 // own events, so the publisher decides for the whole shop, and the decision travels in the fit.
 import Codec
 import Config
 import Model
+import Queries
 import Rules
 import Threads
 import Worker
@@ -13,9 +14,24 @@ package enum FirstFit {
     /// A read waits for open transactions, so it needs a time limit.
     private static let timeoutMilliseconds: Int64 = 30_000
 
+    /// Returns the fit as it is to be published, and reports how many events it causes.
+    package static func prepare(
+        _ fit: Fit, _ configuration: Configuration, _ client: any Brokers, _ runner: CustomerQueryRunner,
+        report: (String) -> Void
+    ) -> Fit {
+        var prepared = fit
+        prepared.isSilent = isSilent(configuration, client)
+        if prepared.isSilent {
+            report("This first fit causes no events, because the shop has announced nothing yet.\n")
+        } else if let count = runner.eventCount(under: configuration.version.with(fit)) {
+            report("This first fit causes about \(count.counted("event")).\n")
+        }
+        return prepared
+    }
+
     /// Returns true if the running rules wait for a fit, and the shop has announced nothing. Returns false if it cannot
     /// tell, for example without the ACLs, because a subscriber that misses a change keeps a wrong tier.
-    package static func isSilent(_ configuration: Configuration, _ client: any Brokers) -> Bool {
+    private static func isSilent(_ configuration: Configuration, _ client: any Brokers) -> Bool {
         guard !configuration.hasMarketingDestination, let reader = try? client.reader() else { return false }
         defer { reader.close() }
         let deadline = TrustedClock.monotonic() + timeoutMilliseconds

@@ -51,13 +51,12 @@ package struct FitPublisher {
         if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
             throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
         }
-        let isFirst = try topic.read().fits.records.isEmpty
         var published = fit
-        published.isSilent = isFirst && FirstFit.isSilent(configuration, configuration.brokers(instance: "fit"))
-        if published.isSilent {
-            reporter.result("This first fit causes no events, because the shop has announced nothing yet.\n")
-        } else if isFirst, let count = runner.eventCount(under: configuration.version.with(fit)) {
-            reporter.result("This first fit causes about \(count.counted("event")).\n")
+        // A fit that is restored may have been the silent one.
+        published.isSilent = false
+        if try topic.read().fits.records.isEmpty {
+            let client = configuration.brokers(instance: "fit")
+            published = FirstFit.prepare(fit, configuration, client, runner, report: reporter.result)
         }
         try topic.publish(published)
         reporter.result("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
