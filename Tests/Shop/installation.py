@@ -163,6 +163,8 @@ class Installation(Host, abc.ABC):
 
     def configure(self, keys: dict) -> None:
         """Replaces keys of rfmd.yaml. Everything in which the test's configuration differs from the page's is here."""
+        # The tracker's step replaces `receive`, and the shop does not copy the spool. With one, a restart of 30 s
+        # would hold the win-backs of the next scene for up to ten minutes.
         settings = self.with_addresses(self.settings | keys | {"partitions": self.partitions})
         if "kafka" in settings:
             settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}

@@ -16,8 +16,6 @@ XXH3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
 XXH3.argtypes, XXH3.restype = [ctypes.c_char_p, ctypes.c_size_t], ctypes.c_uint64
 # The cast enters within this many seconds of the cue.
 LENGTH = 4
-# The intake watches its sources in slots of this many seconds.
-SLOT = 300
 
 
 def bucket(purpose: str, salt: str, customer: int | str) -> int:
@@ -54,26 +52,8 @@ class Scene:
         return person
 
 
-def await_spool(site: Installation) -> None:
-    """After an outage, win-backs wait for the spool until the second slot after it begins (docs/sources.md)."""
-    if "spool" not in site.settings["receive"]:
-        return
-
-    def states() -> list[tuple[int, bool]]:
-        """Returns each slot that the intake has stored, and whether actions were held in it."""
-        values = [each.value().split() for each in site.topics.read(["rfm.intake"]) if each.key() == b"watch/clock"]
-        return [(int(words[0]), words[1:] == [b"1"]) for words in values]
-
-    site.wait_for("the end of the outage", lambda: not any(is_held for _, is_held in states()[-1:]))
-    ends = [(slot + 2) * SLOT for (_, was_held), (slot, _) in itertools.pairwise(states()) if was_held]
-    if (seconds := max(ends, default=0) - time.time()) > 0:
-        site.report.begin(f"Win-backs wait {seconds:.0f} s for the spool")
-        time.sleep(seconds)
-
-
 def play(script: Callable[[Scene], None], site: Installation, shop: Shop) -> None:
     """If a busy machine misses the cue, the scene is played again with new people and more time."""
-    await_spool(site)
     for lead in site.scene_leads:
         site.report.begin(f"Scene: {script.__name__}")
         scene = Scene(site, shop, lead)
