@@ -145,7 +145,7 @@ extension TransportTests {
             #expect(try rfmd("restore", backup, "--dry-run").contains("stay OFF"))
         }
 
-        /// The daemon commits nothing after the backup, so this accident leaves the same evidence as a move.
+        /// The daemon commits nothing after the backup, so only the cockpit's marker tells this accident from a move.
         @Test func aTokenRevokedWhileTheDaemonIsIdleStaysOff() throws {
             let daemon = try start()
             try send("purchase", "ann", day: 0, to: daemon)
@@ -162,8 +162,28 @@ extension TransportTests {
             #expect(plan.contains(#"token "leaked""#), "\(plan)")
             cockpit = try start("cockpit")
             let response = try status(of: token, at: cockpit)
-            withKnownIssue("only the lost folder knew of the revocation") { #expect(response == "401") }
+            #expect(response == "401")
             try cockpit.stop()
+        }
+
+        @Test func onlyAUserRemovedAfterTheBackupRulesOutAMove() throws {
+            let daemon = try start()
+            try send("purchase", "ann", day: 0, to: daemon)
+            var cockpit = try start("cockpit")
+            for name in ["li", "mei"] { try rfmd("cockpit", "user", name, input: "12345678\n") }
+            try rfmd("cockpit", "user", "li", "--remove")
+            for process in [cockpit, daemon] { try process.stop() }
+            try rfmd("backup", backup)
+            try FileManager.default.moveItem(at: files.url("cockpit"), to: files.url("aside"))
+            #expect(try rfmd("restore", backup, "--dry-run").contains("KEEP ACCESS"))
+
+            try? loseFolder()
+            try FileManager.default.moveItem(at: files.url("aside"), to: files.url("cockpit"))
+            cockpit = try start("cockpit")
+            try rfmd("cockpit", "user", "mei", "--remove")
+            try cockpit.stop()
+            try loseFolder()
+            #expect(try rfmd("restore", backup, "--dry-run").contains("stay OFF"))
         }
 
         private func pause(_ playbook: String) throws {

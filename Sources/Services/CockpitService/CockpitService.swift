@@ -56,14 +56,15 @@ package final class CockpitService {
         let settings = configuration.settings.cockpit
         self.logger = logger
         monitor = ShopMonitor(board, configuration.settings)
-        stores = try CockpitStores(settings, configuration.campaigns, logger)
+        let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
+        let marker = AccessMarker(client: client, topic: configuration.outputs.versions, logger: logger)
+        stores = try CockpitStores(settings, configuration.campaigns, marker, logger)
         var options = Cockpit.Options(configuration)
         options.source = source
         options.commands = commands
         options.health = { [monitor] in monitor.health }
         options.senderStatus = { [monitor] in monitor.destinations }
         let fits = fits
-        let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
         sources = SourcesFeed(configuration, client)
         options.sources = { [sources] in sources.report }
         let live = LiveConfiguration(configuration)
@@ -106,7 +107,7 @@ package final class CockpitService {
                 logger.warning(
                     .cockpitAddressRefused, "the cockpit refused a Host or Origin header", [("reason", advice)])
             }
-            let server = CockpitServer(cockpit, authenticator, stores.users)
+            let server = CockpitServer(cockpit, authenticator, stores.users) { marker.write() }
             let health = CockpitHealth(shards, configuration.settings.terms)
             listeners = CockpitListeners(settings, server, health, stores.users, logger)
         }

@@ -25,7 +25,9 @@ struct CockpitStores {
 
     /// Opens the stores. If the folder is not writable, the cockpit still serves queries, but has no history and
     /// accepts no follow-up marks or campaigns.
-    init(_ settings: CockpitSettings, _ campaignSettings: CampaignSettings, _ logger: Logger) throws(TextFailure) {
+    init(_ settings: CockpitSettings, _ campaignSettings: CampaignSettings, _ marker: AccessMarker, _ logger: Logger)
+        throws(TextFailure)
+    {
         self.logger = logger
         let folder = settings.folder.value
         if mkdir(folder, 0o750) == 0 { _ = FileReplacement.syncFolder("\(folder)/..") }
@@ -50,6 +52,7 @@ struct CockpitStores {
         users = try UserStore("\(folder)/people")
         tokens = try TokenStore("\(folder)/tokens") {
             logger.notice(.tokenChanged, "API token changed", [("name", $0), ("access", $1)])
+            if $1 == "revoked" { marker.write() }
         }
     }
 

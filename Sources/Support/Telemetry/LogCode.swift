@@ -138,6 +138,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case segmentChanged = "segment_changed"
     case customersExported = "customers_exported"
     case tokenChanged = "token_changed"
+    case revocationUnrecorded = "revocation_unrecorded"
     case rulesEdited = "rules_edited"
     case editUnconfirmed = "edit_unconfirmed"
     case exportAborted = "export_aborted"

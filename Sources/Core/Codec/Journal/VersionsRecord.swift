@@ -20,6 +20,8 @@ package struct VersionsRecord: Equatable, Sendable {
         case pause(PauseCounter)
         case restoreMarker
         case profileMarker(shard: Int32)
+        /// The trace of a cockpit that has revoked a token, or changed or removed a user.
+        case accessMarker
     }
 
     package enum PauseCounter: String, Sendable { case paused, resumed, restored }
@@ -93,11 +95,11 @@ package struct VersionsRecord: Equatable, Sendable {
 
     // MARK: Merging
 
-    /// Whether backups and restores carry the record. The two markers describe topics that a restore replaces.
+    /// Whether backups and restores carry the record. The markers describe topics and files that a restore replaces.
     package var isLasting: Bool {
         switch key {
         case .rules, .fit, .edit, .history, .complete, .pause: true
-        case .restoreMarker, .profileMarker: false
+        case .restoreMarker, .profileMarker, .accessMarker: false
         }
     }
 
@@ -114,7 +116,7 @@ package struct VersionsRecord: Equatable, Sendable {
             return VersionsRecord(key, sum.encoded)
         case .pause:
             return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
-        case .fit, .edit, .complete, .restoreMarker, .profileMarker:
+        case .fit, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker:
             return preferred
         }
     }
@@ -131,6 +133,7 @@ extension VersionsRecord.Key {
         case .pause(let counter): "contacts:\(group):\(counter.rawValue)"
         case .restoreMarker: "restore:\(group)"
         case .profileMarker(let shard): "profiles:\(group):\(shard)"
+        case .accessMarker: "cockpit:\(group):access"
         }
     }
 
@@ -146,6 +149,7 @@ extension VersionsRecord.Key {
             case "fit" where isOfGroup: .fit(name: Self.text(name))
             case "edit" where isOfGroup: Self.editKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
+            case "cockpit" where isOfGroup && Self.text(name) == "access": .accessMarker
             case "rules" where first == last: Digest(hexBytes: name).map(Self.rules)
             case "restore" where bytes[(first + 1)...].elementsEqual(group.utf8): .restoreMarker
             default: nil

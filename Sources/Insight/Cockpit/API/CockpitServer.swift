@@ -10,9 +10,15 @@ package struct CockpitServer: Sendable {
     package let authenticator: Authenticator
     /// The users who sign in with a password, or nil if the only way to sign in is a link from `rfmd cockpit link`.
     private let users: UserStore?
+    /// Called after a user was removed, or their password or role was replaced.
+    private let onRevocation: @Sendable () -> Void
 
-    package init(_ cockpit: Cockpit, _ authenticator: Authenticator, _ users: UserStore?) {
+    package init(
+        _ cockpit: Cockpit, _ authenticator: Authenticator, _ users: UserStore?,
+        onRevocation: @escaping @Sendable () -> Void = {}
+    ) {
         (self.cockpit, self.authenticator, self.users) = (cockpit, authenticator, users)
+        self.onRevocation = onRevocation
     }
 
     /// Handles a request that arrived over TCP.
@@ -74,6 +80,7 @@ package struct CockpitServer: Sendable {
         guard let (name, password) = CockpitServer.credentials(request) else {
             return HTTPResponse(400, "a user name is required\n")
         }
+        let existed = users.confirmedNames.union(users.unconfirmedNames).contains(name)
         do throws(TextFailure) {
             if let password {
                 try users.set(name, password: password, role: Role(granted: request.parameters["may"]))
@@ -82,6 +89,7 @@ package struct CockpitServer: Sendable {
             }
         } catch { return HTTPResponse(422, "\(error.text)\n") }
         authenticator.endSessions(of: name)
+        if existed { onRevocation() }
         return HTTPResponse(200, "")
     }
 }

@@ -24,8 +24,8 @@ package struct RestorePlan {
     package private(set) var replacesState = false
     /// Whether that state began after the backup, with a restore, a recount or a rebuild.
     private var replacesLaterGenesis = false
-    /// Whether the backup was made with the cockpit and the sender stopped, and the daemon has not worked since. That
-    /// is how a move looks, so the backup's files count as the latest.
+    /// Whether the backup was made with the cockpit and the sender stopped, the daemon has not worked since, and
+    /// nobody has lost access. That is how a move looks, so the backup's files count as the latest.
     package private(set) var hasStayedStopped = false
     /// A sentence for each input.
     package private(set) var resumptions: [String] = []
@@ -79,8 +79,10 @@ package struct RestorePlan {
             try findGap(in: origin)
             try checkAddedOutputs(options.topics, in: cluster)
             if let former = options.former { try checkAddedOutputs(former.topics, in: origin) }
-            // If the journal cannot be read, the restore goes ahead, but does not assume that rfmd stayed stopped.
-            hasStayedStopped = backup.servicesWereStopped && (try? journalEndsWithBackup(in: origin)) == true
+            // If a topic cannot be read, the restore goes ahead, but does not assume that rfmd stayed stopped.
+            hasStayedStopped =
+                backup.servicesWereStopped && (try? journalEndsWithBackup(in: origin)) == true
+                && (try? hasLaterRevocation(in: origin)) == false
         }
         for topic in options.directInputs + options.sources where topic != options.topics.requests {
             if options.movesInputs && counts[topic] == nil { createdInputs.append(topic) }
@@ -184,6 +186,15 @@ package struct RestorePlan {
         let restored = options.topics.journal
         if origin.id == cluster.id && restored == journal { return true }
         return try cluster.offsets(in: restored, at: backup.time) == cluster.offsets(in: restored, at: .max)
+    }
+
+    /// Returns true if a cockpit has taken somebody's access away since the backup.
+    private func hasLaterRevocation(in origin: any RestoreCluster) throws -> Bool {
+        let topic = backup.topics["versions"] ?? options.topics.versions
+        let key = Array(VersionsRecord.Key.accessMarker.text(group: backup.group).utf8)
+        let start = originOffsets[topic]?.first ?? 0
+        guard let partition = try origin.partitions(of: topic).first else { return false }
+        return try origin.first(in: partition, from: start, where: { $0.key == key }) != nil
     }
 
     /// Returns true if `rfm.events` may have lost an import of the gap. Without `rfm.requests`, it has the only copy.

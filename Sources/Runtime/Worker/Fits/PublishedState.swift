@@ -26,7 +26,7 @@ package struct PublishedState: Sendable, Equatable {
         case .edit: edits.add(record)
         case .pause: pause.add(record)
         case .restoreMarker: isRestoring = RestoreMarker.isSet(record)
-        case .rules, .history, .complete, .profileMarker: break
+        case .rules, .history, .complete, .profileMarker, .accessMarker: break
         }
     }
 
