@@ -136,6 +136,19 @@ private struct Input {
         #expect(try read(inputs) == ["ann@x.org erase", "Ann@x.org 7"])
     }
 
+    /// The link is dated after the order with which one of its ids returns, but may arrive before it.
+    @Test(arguments: ["a", "cookie"], [true, false])
+    func aLinkCountsOnlyIfItWasFirstReadAfterTheReturn(id: String, arrivesFirst: Bool) throws {
+        var link = Input("click", "a", at: 8)
+        link.json = link.json.dropLast() + #","also":["cookie"]}"#
+        let order = Input("purchase", id, at: 9, placed: 7)
+        let inputs = [Input("erase", id, at: 5)] + (arrivesFirst ? [link, order] : [order, link])
+        for kept in [["shop"], ["shop"], []] {
+            erased.keepOffsets(in: kept)
+            #expect(try read(inputs).contains("cookie leave") != arrivesFirst)
+        }
+    }
+
     @Test func aRecreatedTopicLetsTheCustomerReturn() throws {
         _ = try read([Input("erase", "a", at: 5)])
         #expect(try read([Input("purchase", "a", at: 90)]) == ["a 90"])

@@ -76,15 +76,13 @@ import Testing
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
-    /// A restore keeps a link that the first reading dropped, while the erasures of the first reading stay. In the first
-    /// seed, that link fills `identity.max_ids`, so a later one is refused. In the second, it outlasts a repeated
+    /// A restore must not keep a link that the first reading dropped. In the first
+    /// seed, that link filled `identity.max_ids`, so a later one was refused. In the second, it outlasted a repeated
     /// erasure. The third is like the first, but with a recount. If a change reshuffles these runs, find such seeds again.
     @Test(arguments: [850_009_214, 860_000_365, 3_253_275_283_656] as [UInt64])
     func aKeptLinkChangesNothingElse(seed: UInt64) {
         let outcome = Simulation.run(seed)
-        withKnownIssue("the erased list does not note the links that it has dropped") {
-            #expect(outcome.passed, "\(outcome.violations)")
-        }
+        #expect(outcome.passed, "\(outcome.violations)")
     }
 
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.

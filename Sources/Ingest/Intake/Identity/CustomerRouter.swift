@@ -189,6 +189,11 @@ package final class CustomerRouter {
         guard var erasure = erased[id] else { return true }
         if drops(erasure, at: time, isOrder: isOrder) { return false }
         if time < erasure.returnedAt ?? .max {
+            if erasure.returnedAt == nil, let position {
+                erasure.offsetsAtReturn = sourceOffsets()
+                erasure.offsetsAtReturn[position.topic]?[position.partition] = position.offset
+                erasure.latestReadAtReturn = latestRead
+            }
             erasure.returnedAt = time
             if erased[exactly: Array(id)] == nil { erasure.count = 0 }
             changes.erasedRecords += erased.set(erasure, for: Array(id))
@@ -238,6 +243,8 @@ package final class CustomerRouter {
             counts.surplusAddresses += 1
             return
         }
+        // A second reading knows too early that an erased id has returned, and must not add the links from before that.
+        if !event.isOrder && [id, namedID].contains(where: { drops(erased[$0]?.untilReturn, at: time) }) { return }
         guard id.withUnsafeBytes({ admits($0, at: time, isOrder: event.isOrder) }) else { return }
         counts.links += 1
         beginMerge(of: id, into: survivor, event, now: now, emit)

@@ -20,6 +20,18 @@ package struct ErasedList: Sendable {
         var offsets: [String: [Int64]] = [:]
         /// The latest Kafka timestamp that had been read by then. Unlike offsets, it survives a move.
         var latestRead: Int64?
+        /// The same two marks, as of the record with which the id returned.
+        var offsetsAtReturn: [String: [Int64]] = [:]
+        var latestReadAtReturn: Int64?
+
+        /// The erasure, extended to all that was read before the id returned. It is nil if no such moment is known.
+        var untilReturn: Erasure? {
+            guard let latestReadAtReturn else { return nil }
+            var extended = self
+            extended.offsets = offsetsAtReturn
+            extended.latestRead = latestReadAtReturn
+            return extended
+        }
 
         /// Returns true if an event dated `time` must be dropped. `isOrder` is true for a purchase or a paid order.
         /// After the cutoff, only such an event can bring the customer back.
@@ -50,7 +62,10 @@ package struct ErasedList: Sendable {
             var words = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
             if count != 1 { words.append("#=\(count)") }
             if let latestRead { words.append("@=\(latestRead)") }
-            words += offsets.map { "\($0)=\($1.map(\.description).joined(separator: ","))" }.sorted()
+            if let latestReadAtReturn { words.append(">@=\(latestReadAtReturn)") }
+            for (prefix, sources) in [("", offsets), (">", offsetsAtReturn)] {
+                words += sources.map { "\(prefix)\($0)=\($1.map(\.description).joined(separator: ","))" }.sorted()
+            }
             return (Array(digest.description.utf8), Array(words.joined(separator: " ").utf8))
         }
     }
@@ -117,16 +132,25 @@ package struct ErasedList: Sendable {
         guard let digest = digest(after: ""), times.count >= 2 else { return }
         var erasure = Erasure(cutoff: times[0], erasedAt: times[1], returnedAt: times.dropFirst(2).first)
         for pair in words.map({ $0.split(separator: "=") }) where pair.count == 2 {
-            erasure.offsets[String(pair[0])] = pair[1].split(separator: ",").map { Int64($0) ?? 0 }
+            let numbers = pair[1].split(separator: ",").map { Int64($0) ?? 0 }
+            if pair[0].first == ">" {
+                erasure.offsetsAtReturn[String(pair[0].dropFirst())] = numbers
+            } else {
+                erasure.offsets[String(pair[0])] = numbers
+            }
         }
         erasure.count = Int(UInt16(clamping: erasure.offsets.removeValue(forKey: "#")?.first ?? 1))
         erasure.latestRead = erasure.offsets.removeValue(forKey: "@")?.first
+        erasure.latestReadAtReturn = erasure.offsetsAtReturn.removeValue(forKey: "@")?.first
         erasures[digest] = erasure
     }
 
     /// Forgets the offsets in all other topics, whose records have been numbered anew.
     package mutating func keepOffsets(in topics: [String]) {
-        for (id, erasure) in erasures { erasures[id]?.offsets = erasure.offsets.filter { topics.contains($0.key) } }
+        for (id, erasure) in erasures {
+            erasures[id]?.offsets = erasure.offsets.filter { topics.contains($0.key) }
+            erasures[id]?.offsetsAtReturn = erasure.offsetsAtReturn.filter { topics.contains($0.key) }
+        }
     }
 
     /// Stores an erasure, and returns the records to write.

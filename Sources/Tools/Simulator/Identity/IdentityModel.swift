@@ -62,7 +62,7 @@ final class IdentityModel {
     /// The aliases that come from a merge request instead of a link.
     private var explicitAliases: Set<String> = []
     /// The dropped links and refunds that arrived before the order with which their id returned, but are dated after it.
-    /// A restore that reads one again keeps it.
+    /// A restore that reads one again may keep it.
     private(set) var overtaking: [Mention] = []
     private let kept: Set<Mention>
     private var persons: [String: Person] = [:]
