@@ -301,7 +301,7 @@ package final class RecordMapper {
         if let order { _ = try lengthChecked(order, .orderID) }
         let caller = findCaller(rule, order)
         var latest = try latestOwner(rule, order, status)
-        if let caller, caller.kind == .guest { latest = (customer: range(of: caller.id), former: nil) }
+        if let caller, caller.kind == .guest { latest = (customer: appendToBuffer(caller.id), former: nil) }
         let found: Range<Int>? = if let latest { latest.customer } else { try customerOfSale(rule, order) }
         guard let customer = found else {
             if let order { addOwner(anonymousOwner(), of: order, rule, status) }
