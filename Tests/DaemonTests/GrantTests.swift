@@ -310,11 +310,19 @@ import Testing
         #expect(try consents(of: "b", "rudderstack", [Self.purchase, stranger]) == ["granted"])
     }
 
-    /// The fault leaves Bea without a message, and sends none to anybody who has not agreed (decision 0079).
-    @Test func aStrangersStatementsStayWithTheStranger() throws {
+    @Test(arguments: ["", "visitors: { keep: 30d }"])
+    func aStrangersStatementsStayWithTheStranger(visitors: String) throws {
+        func result(of id: String, _ records: String...) throws -> String? {
+            try consents(of: id, "rudderstack", [Self.login] + records, settings: "identity: {}\n\(visitors)").last
+        }
         let registration = Self.login.replacing(Self.ann, with: Self.bea).replacing(#""7""#, with: #""8""#)
-        let bea = try consents(of: "8", "rudderstack", [Self.login, Self.signUp, registration]).last
-        withKnownIssue("a stranger's grant is dropped") { #expect(bea == "granted") }
+        let refusal = Self.signUp.replacing("true", with: "false")
+        #expect(try result(of: "8", Self.signUp, registration) == "granted")
+        #expect(try result(of: "8", registration, Self.signUp) == "granted")
+        #expect(try result(of: "8", Self.signUp, refusal, registration) == "refused")
+        #expect(try result(of: "8", registration, refusal, Self.signUp) == "refused")
+        #expect(try result(of: Self.bea, Self.signUp) == (visitors.isEmpty ? "granted" : nil))
+        #expect(try result(of: Self.bea, Self.call(#""email":"\#(Self.bea)""#)) == nil)
     }
 
     /// Ann has taken over the browser in which Bea gave her address. If that address remains, its refusal reaches Ann.

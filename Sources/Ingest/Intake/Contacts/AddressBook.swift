@@ -13,6 +13,8 @@ package struct AddressBook: Sendable {
         package var isBrowser = false
         /// True if the id is an address that has ordered in somebody else's browser.
         package var isGuest = false
+        /// True if the id is an address that has subscribed in somebody else's browser.
+        var isSubscriber = false
         /// The digests of the addresses in a tracker's calls that were signed in as this id, the newest last.
         package var logins: [Digest] = []
         /// The salted digest of the first address with which a tracker has reported an anonymous order for this id.
@@ -63,6 +65,7 @@ extension AddressBook.Entry {
         var words = [isAccount ? "account" : "id"]
         if isBrowser { words.append("browser") }
         if isGuest { words.append("guest") }
+        if isSubscriber { words.append("subscriber") }
         if let firstBuyer { words.append("buyer=\(firstBuyer)") }
         words += logins.map { "login=\($0)" }
         let marks: [[UInt8]] = words.map { Array($0.utf8) }
@@ -77,6 +80,8 @@ extension AddressBook.Entry {
                 isBrowser = true
             } else if field.elementsEqual("guest".utf8) {
                 isGuest = true
+            } else if field.elementsEqual("subscriber".utf8) {
+                isSubscriber = true
             } else if let buyer = Self.digest(in: field, after: "buyer=") {
                 firstBuyer = buyer
             } else if let login = Self.digest(in: field, after: "login=") {

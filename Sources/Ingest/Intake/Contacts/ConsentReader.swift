@@ -22,6 +22,14 @@ package final class ConsentReader {
     /// True if customers have an email address that a grant can belong to.
     var readsAddresses: Bool { schema.addressField != nil }
 
+    /// Returns true if the event grants a consent or begins a double opt-in, and that can be tied to an address.
+    func isSignUp(_ event: RecordMapper.Event) -> Bool {
+        guard readsAddresses, case .event = decoder.decode(event.json, headers: nil) else { return false }
+        return PortraitUpdate(decoder.event.pointee.portrait).contains {
+            $0.kind == .integer && schema.attributes[$0.field].type == .consent && $0.consent != .refused
+        }
+    }
+
     /// An unsubscribe without a usable time is dated `receivedAt`.
     func read(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64) -> (
         said: ContactHistory, contacts: [[UInt8]]

@@ -50,12 +50,35 @@ extension CustomerRouter {
             entry.logins = entry.logins.suffix(AddressBook.addressesPerID - 1) + [digest]
         }
         setBookEntry(entry, for: caller.id)
-        // An address that has signed in is an account itself.
-        guard let guest = book[address], guest.isGuest, guest.logins.isEmpty, aliases[address] == nil,
-            event.customer.elementsEqual(caller.id)
+        if event.customer.elementsEqual(caller.id) { linkToAccount(address, event, at: time, now: now, emit) }
+    }
+
+    /// Sends a stranger's sign-up to their address too. It keeps the mark of a stranger's call, so the engine accepts it
+    /// only for a customer who has that address at present.
+    func passOnSignUp(_ event: RecordMapper.Event, at time: Int64, now: Int64, _ emit: (Output) -> Void) {
+        guard event.call == .stranger, event.kind == .profile, let address = event.caller?.address,
+            !drops(erased[address], at: time), consents?.isSignUp(event) == true
         else { return }
+        var entry = book[address] ?? AddressBook.Entry(id: address)
+        entry.isSubscriber = true
+        setBookEntry(entry, for: address)
+        linkToAccount(address, event, at: time, now: now, emit)
+        var signUp = event
+        signUp.staysAnonymous = aliases[address] == nil
+        emit(.event(signUp, survivor: aliases.survivor(of: address)))
+    }
+
+    /// Links a guest or a subscriber to the only account that has signed in with their address.
+    private func linkToAccount(
+        _ address: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64, _ emit: (Output) -> Void
+    ) {
+        // An address that has signed in is an account itself.
+        guard let entry = book[address], entry.logins.isEmpty, aliases[address] == nil else { return }
+        let digest = Digest(of: address)
         let accounts = Set(book.accounts(with: digest).map(aliases.survivor))
-        if accounts.count == 1, let account = accounts.first {
+        guard accounts.count == 1, let account = accounts.first else { return }
+        // An account that merely changes to a subscriber's address may be somebody else's, who has not agreed.
+        if entry.isGuest || entry.isSubscriber && Set(ownAddresses(of: account)) == [digest] {
             link(address, to: account, event, at: time, now: now, emit)
         }
     }

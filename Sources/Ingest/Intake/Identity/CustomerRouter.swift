@@ -163,6 +163,7 @@ package final class CustomerRouter {
         var event = event
         if isStrangerToBuyer(event) { event.call = .stranger }
         routeConsents(of: &event, receivedAt: receivedAt, now: now, emit)
+        passOnSignUp(event, at: time, now: now, emit)
         // A stranger's unsubscribe has now reached their address, and says nothing about the account.
         if event.call == .stranger && event.kind == .feedback { return }
         let survivor = aliases.survivor(of: namedID)

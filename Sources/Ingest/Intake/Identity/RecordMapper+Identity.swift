@@ -169,7 +169,7 @@ extension RecordMapper.Event {
         return event
     }
 
-    /// Appends the event's JSON with another customer id, which is not anonymous.
+    /// Appends the event's JSON with another customer id, which is not anonymous unless `staysAnonymous` is set.
     package func appendJSON(for customer: [UInt8], to buffer: ByteBuffer) {
         // Quotes inside strings are escaped, so the first match is the JSON key and not part of a value.
         let key = ",\"customer_id\":".utf8
@@ -178,7 +178,9 @@ extension RecordMapper.Event {
         }
         var end = start + 1
         while json[end] != UInt8(ascii: "\"") { end += json[end] == UInt8(ascii: "\\") ? 2 : 1 }
-        if json[(end + 1)...].starts(with: AnonymousRule.member.utf8) { end += AnonymousRule.member.utf8.count }
+        if !staysAnonymous && json[(end + 1)...].starts(with: AnonymousRule.member.utf8) {
+            end += AnonymousRule.member.utf8.count
+        }
         buffer.append(contentsOf: UnsafeRawBufferPointer(rebasing: json[..<start]))
         customer.withUnsafeBytes(buffer.appendJSON)
         let ending = call == nil ? 0 : AnonymousCall.own.ending.utf8.count

@@ -29,6 +29,8 @@ extension RecordMapper {
         package var isOrder = false
         /// True if `visitors` is configured and the record marks the customer id as anonymous. It is false for orders.
         package var isAnonymous = false
+        /// True if the router sends the event to another id, but must not make a customer of that id either.
+        var staysAnonymous = false
         /// Set if the id is anonymous, with or without `visitors`, and the event has contacts, consents or an address in
         /// `also`. The mapper writes `own` into `json`, and the router corrects the value here if the id is an alias.
         package var call: AnonymousCall?
