@@ -425,13 +425,28 @@ import Worker
         try expect(records, ["7 1 4295"], peak: 1)
     }
 
-    /// Only `identity` can tell the buyer's own payer from a stranger who has paid, and an erasure cannot be undone.
-    @Test func anErasureNeedsIdentityToReachThePayer() throws {
-        let request = S.Record(topic: "web", json: #"{"type":"delete","userId":"7","timestamp":"\#(S.time(800))"}"#)
-        try expect([request], [], S(settings: "identity: {}\nerasure: {}"), first: [S.charge(), S.order()])
-        withKnownIssue("without identity, an erasure does not reach the payer") {
-            try expect([request], [], S(settings: "erasure: {}"), first: [S.charge(), S.order()])
+    private var erasure: S.Record {
+        S.Record(topic: "web", json: #"{"type":"delete","userId":"7","timestamp":"\#(S.time(800))"}"#)
+    }
+
+    @Test(arguments: ["identity: {}", ""]) func anErasureReachesTheBuyersOwnPayer(identity: String) throws {
+        for sale in S.permutations([S.charge(), S.order(), S.charge("ch_2", number: nil, cents: 900)]) {
+            try expect([erasure], [], S(settings: "\(identity)\nerasure: {}"), first: sale)
         }
+        try expect([erasure], [], S(settings: "\(identity)\nerasure: {}"), first: [S.charge(), S.order()])
+    }
+
+    @Test func withoutIdentityAnErasureLeavesAPayerWhoMayBeAStranger() throws {
+        let (sources, sale, bo) = (S(settings: "erasure: {}"), [S.charge(), S.order()], "bo@example.org")
+        try expect([erasure], ["cus_1 0 0"], sources, first: [S.charge(email: bo), S.order()])
+        for address in [bo, nil] {
+            let own = S.charge("ch_2", number: nil, email: address, cents: 900)
+            try expect([erasure], ["cus_1 1 900"], sources, first: sale + [own])
+        }
+        // The account is a clerk's, who orders for several people.
+        try expect([erasure], ["cus_1 0 0"], sources, first: sale + [S.order(2, number: "2", email: bo, charge: "")])
+        let partners = [S.order(2, number: "2", customer: 8, charge: "ch_2"), S.charge("ch_2", number: "2")]
+        try expect([erasure], ["8 1 4295", "cus_1 0 0"], sources, first: sale + partners)
     }
 
     @Test func aSingleSourceKeepsNoSaleInMemory() throws {

@@ -57,7 +57,8 @@ struct EraseCommand {
         let survivors = spellings.map { aliases.survivor(of: $0) }
         let survivor = survivors[0]
         var seen = Set<[UInt8]>()
-        let ids = survivors.flatMap { [$0] + aliases.aliases(of: $0) }.filter { seen.insert($0).inserted }
+        var ids = survivors.flatMap { [$0] + aliases.aliases(of: $0) }.filter { seen.insert($0).inserted }
+        if configuration.identity == nil { ids += try topics.ownPayers(of: survivors) }
         if let earlier = alreadyErased[survivor], earlier.returnedAt == nil {
             printError("\(IDText.word(survivor)) was already erased at \(CivilTime.text(earlier.erasedAt)).\n")
         } else if ids.count == 1 {

@@ -19,6 +19,10 @@ package struct AddressBook: Sendable {
         package var logins: [Digest] = []
         /// The salted digest of the first address with which a tracker has reported an anonymous order for this id.
         package var firstBuyer: Digest?
+        /// Without `identity`, the digest of the address that all sales of this id have given.
+        var checkout: Digest?
+        /// Without `identity`, the digest of the only buyer whose orders this id has paid.
+        var paysFor: Digest?
 
         package init(id: [UInt8], addresses: [[UInt8]] = [], isAccount: Bool = false) {
             (self.id, self.addresses, self.isAccount) = (id, addresses, isAccount)
@@ -31,6 +35,7 @@ package struct AddressBook: Sendable {
     private var entries: [[UInt8]: Entry] = [:]
     private var users: [[UInt8]: Set<[UInt8]>] = [:]
     private var accountsByLogin: [Digest: Set<[UInt8]>] = [:]
+    private var payersByBuyer: [Digest: Set<[UInt8]>] = [:]
 
     package init(_ stored: some Sequence<Entry> = []) { for entry in stored { self[entry.id] = entry } }
 
@@ -45,13 +50,17 @@ package struct AddressBook: Sendable {
                 accountsByLogin[login]?.remove(id)
                 if accountsByLogin[login]?.isEmpty == true { accountsByLogin[login] = nil }
             }
+            if let buyer = entries[id]?.paysFor { payersByBuyer[buyer]?.remove(id) }
             entries[id] = newValue
+            if let buyer = newValue?.paysFor { payersByBuyer[buyer, default: []].insert(id) }
             for login in newValue?.logins ?? [] { accountsByLogin[login, default: []].insert(id) }
             for address in newValue?.addresses ?? [] { users[address, default: []].insert(id) }
         }
     }
 
     func accounts(with login: Digest) -> Set<[UInt8]> { accountsByLogin[login] ?? [] }
+
+    func payers(of buyer: [UInt8]) -> Set<[UInt8]> { payersByBuyer[Digest(of: buyer)] ?? [] }
 
     func isCrowded(_ address: [UInt8]) -> Bool { (users[address]?.count ?? 0) > 100 }
 
@@ -67,6 +76,8 @@ extension AddressBook.Entry {
         if isGuest { words.append("guest") }
         if isSubscriber { words.append("subscriber") }
         if let firstBuyer { words.append("buyer=\(firstBuyer)") }
+        if let checkout { words.append("checkout=\(checkout)") }
+        if let paysFor { words.append("pays=\(paysFor)") }
         words += logins.map { "login=\($0)" }
         let marks: [[UInt8]] = words.map { Array($0.utf8) }
         return [id] + marks + addresses
@@ -84,6 +95,10 @@ extension AddressBook.Entry {
                 isSubscriber = true
             } else if let buyer = Self.digest(in: field, after: "buyer=") {
                 firstBuyer = buyer
+            } else if let address = Self.digest(in: field, after: "checkout=") {
+                checkout = address
+            } else if let buyer = Self.digest(in: field, after: "pays=") {
+                paysFor = buyer
             } else if let login = Self.digest(in: field, after: "login=") {
                 logins.append(login)
             } else {

@@ -150,6 +150,7 @@ package final class CustomerRouter {
         }
         noteSpelling(event.customer)
         if event.isOrder && identity?.linksAccounts == false && !event.isPayer { noteAccount(of: event) }
+        if event.isOrder && event.isBackfill { noteImportedOrder(event) }
         noteCaller(of: event, at: time, now: now, emit)
         let isPlain = event.also.isEmpty && event.formerOwner == nil && !event.isLinkOnly && event.call == nil
         if isPlain && aliases.isEmpty && consents == nil {
@@ -455,11 +456,13 @@ package final class CustomerRouter {
             // Skip a request that was already carried out. The id may belong to a returning customer by now.
             if let earlier = erased[exactly: survivor], cutoff <= earlier.cutoff || precedes(earlier) { continue }
             let removed = aliases.removeAliases(of: survivor)
+            let payers = findsOwnPayers ? book.ownPayers(of: survivor) : []
+            let ids = [survivor] + removed + payers
             // Each id keeps the person's refusals, because they may return under any of them.
             var kept = ContactHistory(erasedAt: cutoff)
-            for id in [survivor] + removed { kept.add(ContactHistory(statements: ledger[id]?.statements ?? [])) }
+            for id in ids { kept.add(ContactHistory(statements: ledger[id]?.statements ?? [])) }
             changes.aliases += removed.map { ($0, nil) }
-            for id in [survivor] + removed {
+            for id in ids {
                 let earlier = erased[exactly: id]
                 var record = ControlRecord(.erase, time: time)
                 record.announcesUnknown = earlier == nil || earlier?.returnedAt != nil

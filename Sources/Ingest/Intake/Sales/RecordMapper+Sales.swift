@@ -48,6 +48,7 @@ extension RecordMapper {
             }
             let customer = Array(fields.bytes(pending.customer))
             let event = SaleEvent(pending: pending, report: report, rule: rule, customer: customer)
+            noteCheckout(of: event, policy)
             switch treatment(of: event, ledger, policy) {
             case .keep: pendingEvents.append(pending)
             case .holdBack where report.isAnonymous: reason = .anonymousCustomer
@@ -58,6 +59,18 @@ extension RecordMapper {
             }
         }
         return reason
+    }
+
+    /// Gives the router the sale's address, if an erasure needs it to find the buyer's own payer.
+    private func noteCheckout(of event: SaleEvent, _ policy: SalePolicy) {
+        guard let router, router.findsOwnPayers, policy.hasOtherSources, policy.role != .tracker,
+            policy.sources.contains(where: { $0.role == .payments }), !event.rule.modifiesOrder,
+            !event.customer.isNobody
+        else { return }
+        let also = fields.customerIDs(event.rule.also, event.rule)
+        router.noteCheckout(
+            of: event.customer, also: also,
+            hasPaidBefore: event.report.hasWeakBuyer && owners.hasOrdered(event.customer))
     }
 
     /// Returns nil if no other source or import has the sale. The report is then only noted for one that comes later.
@@ -120,6 +133,7 @@ extension RecordMapper {
     private func replace(
         _ event: SaleEvent, after change: SaleLedger.Change, _ state: Sale.State, _ buyers: [Sale.Buyer]
     ) {
+        router?.notePayers(among: buyers)
         let buyer = buyers[0]
         let recordIDs = [event.customer] + fields.customerIDs(event.rule.also, event.rule)
         let linked = linkedIDs(of: buyer, among: buyers.dropFirst(), state, recordIDs)

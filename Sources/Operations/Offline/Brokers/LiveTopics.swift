@@ -42,6 +42,13 @@ package final class LiveTopics {
         counts[outputs.intake] == nil ? [] : try brokers.ask(IntakeStateSearch.aliases(in: outputs.intake, reader))
     }
 
+    /// Returns the payment providers' ids that are erased with these buyers if there is no `identity`.
+    package func ownPayers(of buyers: [[UInt8]]) throws(TextFailure) -> [[UInt8]] {
+        if counts[outputs.intake] == nil { return [] }
+        let book = try brokers.ask(IntakeStateSearch.addressBook(in: outputs.intake, reader))
+        return buyers.flatMap { book.ownPayers(of: $0) }
+    }
+
     /// Throws if the topic does not exist.
     package func partitionCount(of topic: String) throws(TextFailure) -> Int32 {
         guard let count = counts[topic] else {

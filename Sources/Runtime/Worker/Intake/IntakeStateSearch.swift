@@ -19,6 +19,12 @@ package enum IntakeStateSearch {
         return aliases.values.sorted { $0.id.lexicographicallyPrecedes($1.id) }
     }
 
+    package static func addressBook(in topic: String, _ reader: any LogReader) throws(TransportFailure) -> AddressBook {
+        var entries: [Digest: AddressBook.Entry] = [:]
+        try forEachRecord(in: topic, reader) { if case .addresses(let key, let entry) = $0 { entries[key] = entry } }
+        return AddressBook(entries.values)
+    }
+
     /// Returns the offset from which a later call can continue.
     @discardableResult
     fileprivate static func forEachRecord(
