@@ -86,6 +86,12 @@ import Worker
         for result in try S().replay(stories) { #expect(result.customers == ["bea@example.org 1 4295"]) }
     }
 
+    @Test func aGuestsAddressInAMembersSaleJoinsNobody() throws {
+        let earlier = [login(7, "ann"), S.order(1, number: "1", customer: 0, email: "bea@example.org", charge: "")]
+        let stories = S.permutations([S.order(), order(2502, "bea", total: 38)]).map { earlier + $0 }
+        for result in try S().replay(stories) { #expect(result.customers == ["7 1 4295", "bea@example.org 1 4295"]) }
+    }
+
     @Test func otherTrackersKeepGuestsApartToo() throws {
         func check(_ format: String, _ members: String, member: String, guest: String) throws {
             let records = [("ann", member), ("bea", guest)].map { name, ids in

@@ -135,7 +135,9 @@ extension RecordMapper {
     ) {
         router?.notePayers(among: buyers)
         let buyer = buyers[0]
-        let recordIDs = [event.customer] + fields.customerIDs(event.rule.also, event.rule)
+        var recordIDs = [event.customer]
+        // A guest's record names somebody else's browser, whose holder's address would pass for the guest's.
+        if event.pending.event.caller?.kind != .guest { recordIDs += fields.customerIDs(event.rule.also, event.rule) }
         let linked = linkedIDs(of: buyer, among: buyers.dropFirst(), state, recordIDs)
         // If Bo pays for Ann's order, the further ids and the portrait data in his charge are not hers.
         let isFromBuyer = event.customer == buyer.id || linked.contains(event.customer)
