@@ -27,6 +27,20 @@ struct Caller {
     var addressDigest: Digest? { address.map { Digest(of: $0) } }
 }
 
+/// What the earlier calls of the current batch have said, which the router has not seen yet.
+struct EarlierCalls {
+    fileprivate var addresses: [Caller.Kind: [[UInt8]: Set<Digest>]] = [:]
+    /// The first account that has signed in to each browser.
+    fileprivate var logins: [[UInt8]: [UInt8]] = [:]
+
+    fileprivate mutating func add(_ caller: Caller, in browsers: [[UInt8]]) {
+        if let address = caller.addressDigest {
+            addresses[caller.kind, default: [:]][caller.id, default: []].insert(address)
+        }
+        for browser in browsers where caller.kind == .account && logins[browser] == nil { logins[browser] = caller.id }
+    }
+}
+
 extension RecordMapper {
     /// Returns nil if the current item is no tracker's call, or says nothing about who uses the browser.
     func findCaller(_ rule: MappingRule, _ order: Range<Int>?) -> Caller? {
@@ -66,6 +80,7 @@ extension RecordMapper {
     func attach(_ caller: Caller, to event: inout Event, _ order: Range<Int>?, _ customer: Range<Int>) {
         guard fields.bytes(customer).elementsEqual(caller.id) else { return }
         event.caller = caller
+        earlierCalls?.add(caller, in: event.also)
         if caller.kind == .guest { event.sale?.hasWeakBuyer = true }
         if caller.kind != .account, event.kind == .purchase, let order {
             newOwners.append(NewOwner(order: order, customer: customer, isProvisional: false))
@@ -102,9 +117,8 @@ extension RecordMapper {
         var account = router.aliases.survivor(of: browser)
         if account == browser {
             if !anonymous.isEmpty { return anonymous }
-            let login = pendingEvents.first { $0.event.caller?.kind == .account && $0.event.also.contains(browser) }
-            guard let caller = login?.event.caller else { return nil }
-            account = caller.id
+            guard let login = earlierCalls?.logins[browser] else { return nil }
+            account = login
         }
         let own = router.ownAddresses(of: account) + earlierAddresses(of: account, as: .account)
         if !own.isEmpty { return own.map { $0.salted(with: browser) } }
@@ -112,8 +126,7 @@ extension RecordMapper {
         return anonymous + given.map { Digest(of: $0).salted(with: browser) }
     }
 
-    /// Returns the addresses from an id's earlier calls in the current batch, which the router has not seen yet.
-    private func earlierAddresses(of id: [UInt8], as kind: Caller.Kind) -> [Digest] {
-        pendingEvents.compactMap(\.event.caller).filter { $0.kind == kind && $0.id == id }.compactMap(\.addressDigest)
+    private func earlierAddresses(of id: [UInt8], as kind: Caller.Kind) -> Set<Digest> {
+        earlierCalls?.addresses[kind]?[id] ?? []
     }
 }

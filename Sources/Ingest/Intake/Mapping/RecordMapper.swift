@@ -60,6 +60,8 @@ package final class RecordMapper {
     private let jsonWithPortraits = ByteBuffer()
     /// The current record's events, as ranges in `json`. Their customer ids are ranges in `fields.buffer`.
     var pendingEvents: [PendingEvent] = []
+    /// Nil unless the record is a batch.
+    var earlierCalls: EarlierCalls?
     /// The current record's orders and their customers, as ranges in `fields.buffer`. They are stored in `owners` only
     /// if the record is accepted.
     var newOwners: [NewOwner] = []
@@ -122,6 +124,7 @@ package final class RecordMapper {
             fields.direct = direct?.rule == nil ? nil : direct
             var reason: SkipReason?
             let items = items(of: root)
+            earlierCalls = items.count > 1 ? EarlierCalls() : nil
             for (position, item) in items.enumerated() {
                 fields.item = item
                 do throws(Rejection) {
