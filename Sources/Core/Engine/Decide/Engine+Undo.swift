@@ -162,7 +162,7 @@ extension Engine {
         // A customer whom a merge has created has no rungs until the merge ends.
         guard Set(restored.placements.map(\.ladder)).count == rules.ladders.count || stored.placements.isEmpty
         else { return }
-        let (announced, before) = (announcements(of: ordinal), row.pointee)
+        let (announced, before) = (announcementsToUndo(of: ordinal), row.pointee)
         let waits = playbookStates[ordinal].steps.filter(rules.isVerdict)
         setVerdicts(restored, of: ordinal)
         for ladder in rules.ladders.indices where row.pointee.rung(ladder) != before.rung(ladder) {
@@ -177,7 +177,7 @@ extension Engine {
     }
 
     /// Returns what subscribers have heard last about each of the customer's ladders, warnings and tags.
-    private func announcements(of ordinal: Int) -> [Announcement] {
+    private func announcementsToUndo(of ordinal: Int) -> [Announcement] {
         let row = table.row(ordinal)
         var result: [Announcement] = []
         for (index, ladder) in rules.ladders.enumerated() {
