@@ -34,7 +34,7 @@ extension Engine {
         }
     }
 
-    /// Recreates a bounded number of the newcomers that await no import. Returns true if those were all.
+    /// Recreates a bounded number of the newcomers that wait for no import. Returns true if those were all.
     @discardableResult
     func recreateNewcomers(_ state: CatchUp) -> Bool {
         let ids = state.sortedNewcomers.filter { !$0.withUnsafeBytes(awaitsImport) }

@@ -212,6 +212,8 @@ private struct PlaybookPass {
         guard isExtended || decision.cause == .version else { return wait.until }
         let due = playbook.source.onceTime == nil ? entryTime(playbook, from: endOfWait) : endOfWait
         if isExtended { return due }
+        // A merged id has another minute of the hour, which is no change of the wait.
+        if wait.until - due < CivilTime.millisecondsPerDay / 24 { return wait.until }
         // After an outage, new rules are installed as of its start. An action of that date might have expired.
         let present = max(now, engine.wallTime ?? now)
         return min(wait.until, due > present ? due : entryTime(playbook, from: present + 1))
