@@ -75,7 +75,7 @@ import Worker
         func customers(in tier: String) -> Set<String> {
             let events = committed("rfm.tier-changes").filter { entry in
                 guard let value = entry.value else { return false }
-                return String(decoding: value, as: UTF8.self).contains("\"\(tier)\"")
+                return String(decoding: value, as: UTF8.self).contains(":\"\(tier)\"")
             }
             return Set(events.map(\.keyText))
         }
