@@ -69,8 +69,10 @@ import Testing
     /// In the first seed, a merge brings a playbook entry from before the survivor's erasure. In the second, a ladder
     /// that the restore's rules lacked returns during the catch-up. In the third, a rejected erasure is read again. In
     /// the fourth, a shard announces its past again before a restore, which must still announce an erasure. The
-    /// fifth once met the same case.
-    @Test(arguments: [710_004_963, 710_000_141, 970_026_565, 5_947_211_723_527, 960_027_043] as [UInt64])
+    /// fifth once met the same case. In the last, an id is merged after its grace period was removed.
+    @Test(
+        arguments: [710_004_963, 710_000_141, 970_026_565, 5_947_211_723_527, 960_027_043, 5_729_563_258_846]
+            as [UInt64])
     func rareSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")

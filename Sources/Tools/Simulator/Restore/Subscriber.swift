@@ -21,12 +21,17 @@ struct Subscriber {
     private(set) var erasures: [String: Int] = [:]
     /// False after a restore that lacked inputs or published events. Only later events are then in `views`.
     private(set) var isComplete = true
+    /// The ladders of each `rules_version`.
+    private var ladders: [String: [LadderSource]] = [:]
     /// What must be published only once for each customer.
     private var facts: [String: Set<[String?]>] = [:]
     private var lastEntries: [String: [String: (time: Int64, publishedAt: Int64)]] = [:]
 
     init(_ world: World, _ restores: [RestoreAttempt], _ exemptions: Exemptions) throws(Violation) {
         (self.world, self.exemptions) = (world, exemptions)
+        for record in world.cluster.everCommitted(in: World.outputs.versions).compactMap(\.versionsRecord) {
+            if case .rules(let digest) = record.key { ladders[digest.short] = record.version?.ladders }
+        }
         // The decision after a merge may name any of the records that waited for it.
         let backfill = world.customerActions.values.filter {
             $0.isBackfill && (!world.options.hasIdentity || $0.isImport)
@@ -111,6 +116,10 @@ struct Subscriber {
         case "trial.skipped": return nil
         case "customer.merged":
             views[id] = views[id]?.filter { !$0.key.hasPrefix("ladder") }
+            // Rules that remove a grace period do not withdraw its downgrades (docs/events.md).
+            for ladder in ladders[event["rules_version", default: ""]] ?? [] where ladder.grace == 0 {
+                views[id]?["downgrade \(ladder.name)"] = nil
+            }
             // The simulated recount does not request a merge again whose record was deleted.
             return once("into").flatMap { exemptions.recounted.contains(id) ? nil : $0 }
         case "customer.erased":
