@@ -71,11 +71,11 @@ import Worker
             world.cluster.log(TopicPartition(topic: topic, partition: 0)).committed().map(\.entry)
         }
 
-        /// The customers with an event that names this tier.
+        /// The customers who have moved to this tier.
         func customers(in tier: String) -> Set<String> {
             let events = committed("rfm.tier-changes").filter { entry in
                 guard let value = entry.value else { return false }
-                return String(decoding: value, as: UTF8.self).contains(":\"\(tier)\"")
+                return String(decoding: value, as: UTF8.self).contains("\"to\":\"\(tier)\"")
             }
             return Set(events.map(\.keyText))
         }
