@@ -63,9 +63,6 @@ package struct Rhythm: Equatable, Sendable {
         let byGaps = span < 2 * Rhythm.slotsPerWeek ? nil : max(earliest, last + Rhythm.gapFactor * longestGap + 1)
         // One that bills once a fortnight has no weekly rhythm.
         if 2 * gaps.filter({ $0 > Rhythm.slotsPerWeek }).reduce(0, +) >= span { return byGaps }
-        // A new source that has delivered mostly within one day may do so every month rather than every week.
-        let isOneRun = zip(slots.dropFirst(slots.count / 2), slots).contains { $0 - $1 < Rhythm.slotsPerWeek / 7 }
-        if byGaps == nil && isOneRun { return nil }
         // Each week, repeated, predicts when the last of the missed slots would have passed. More than half must agree.
         let predictions = typicalWeeks(before: last).map { offsets in
             let (repeats, index) = (Rhythm.missedSlots - 1).quotientAndRemainder(dividingBy: offsets.count)
