@@ -262,10 +262,13 @@ class Story:
         self.return_in_time(self.late)
         shop.close_dispute(*self.disputed[1], "won")
         shop.renew(self.subscribers[0])
-        shop.buy_in_browser_of(self.late["lends the browser"], shop.person("borrows a browser", "guest"))
+        borrower = shop.person("borrows a browser", "guest")
+        shop.buy_in_browser_of(self.late["lends the browser"], borrower)
         self.deliver()
-        # Stripe's charges and the tracker stand in for the orders, so only two bank transfers are missing.
-        known, unreported = copy.copy(self.ledger), [self.late["pays by transfer"], self.late["guest pays by transfer"]]
+        # Stripe's charges stand in for the orders, so only the bank transfers are missing. The tracker has
+        # `overlap: all`, so its purchase waits for the shop's order.
+        known = copy.copy(self.ledger)
+        unreported = [self.late["pays by transfer"], self.late["guest pays by transfer"], borrower]
         known.people = [person for person in known.people if person not in unreported]
         Audit(site, known, self.audit.patience).only(state_checks.purchases)
         self.sell(8)
