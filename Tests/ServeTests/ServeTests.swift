@@ -23,6 +23,7 @@ import Testing
     @Test func maintenanceBetweenTwoFilesWarnsOfNobody() throws { try run("between_files") }
     @Test func theFirstFitIsSilentOrCountsItsEvents() throws { try run("first_fit") }
     @Test func aRecountAndANewImportGiveTheRightTiers() throws { try run("reimport") }
+    @Test func anonymousOrdersCountForThePersonWithTheirAddress() throws { try run("guests") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }

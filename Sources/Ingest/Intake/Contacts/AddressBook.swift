@@ -11,7 +11,7 @@ package struct AddressBook: Sendable {
         package var isAccount: Bool
         /// True if the id has given an address in an anonymous call.
         package var isBrowser = false
-        /// True if the id is an address that has ordered in somebody else's browser.
+        /// True if the id is an address that a tracker's anonymous order has counted for.
         package var isGuest = false
         /// True if the id is an address that has subscribed in somebody else's browser.
         var isSubscriber = false

@@ -51,6 +51,8 @@ extension CustomerRouter {
         }
         setBookEntry(entry, for: caller.id)
         if event.customer.elementsEqual(caller.id) { linkToAccount(address, event, at: time, now: now, emit) }
+        // If the shop has reported the sale too, the event names the shop's buyer.
+        if caller.takesBrowser { link(caller.namedID, to: Array(event.customer), event, at: time, now: now, emit) }
     }
 
     /// Sends a stranger's sign-up to their address too. It keeps the mark of a stranger's call, so the engine accepts it

@@ -1,5 +1,6 @@
 // Decides whose order a tracker reports from a browser in which nobody is signed in (docs/visitors.md, "Orders of
-// guests"). If the order has an email address, and the browser is somebody else's, that address is the customer.
+// guests"). If the order has an email address, that address is the customer if rfmd knows it, or if the browser is
+// somebody else's.
 import Codec
 import Model
 
@@ -12,7 +13,7 @@ struct Caller {
         case visitor
         /// The caller orders under the browser's anonymous id.
         case buyer
-        /// The caller orders in somebody else's browser, so their id is their address.
+        /// The caller orders with a known address or in somebody else's browser, so their id is their address.
         case guest
     }
 
@@ -22,6 +23,8 @@ struct Caller {
     var address: [UInt8]?
     /// False if the call's traits may be those of somebody else than the guest.
     var ownsTraits = true
+    /// True if a guest orders in a browser that is nobody else's, and that is therefore linked to them.
+    var takesBrowser = false
 
     var id: [UInt8] { kind == .guest ? address ?? namedID : namedID }
     var addressDigest: Digest? { address.map { Digest(of: $0) } }
@@ -32,10 +35,14 @@ struct EarlierCalls {
     fileprivate var addresses: [Caller.Kind: [[UInt8]: Set<Digest>]] = [:]
     /// The first account that has signed in to each browser.
     fileprivate var logins: [[UInt8]: [UInt8]] = [:]
+    /// The addresses of accounts and guests.
+    fileprivate var known: Set<Digest> = []
 
     fileprivate mutating func add(_ caller: Caller, in browsers: [[UInt8]]) {
         if let address = caller.addressDigest {
             addresses[caller.kind, default: [:]][caller.id, default: []].insert(address)
+            if caller.kind == .account || caller.kind == .guest { known.insert(address) }
+            if caller.takesBrowser { addresses[.buyer, default: [:]][caller.namedID, default: []].insert(address) }
         }
         for browser in browsers where caller.kind == .account && logins[browser] == nil { logins[browser] = caller.id }
     }
@@ -71,7 +78,9 @@ extension RecordMapper {
         guard let address else { return nil }
         if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
         if isGuest(address, in: id, rule, router) {
-            return Caller(kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address)
+            return Caller(
+                kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address,
+                takesBrowser: rule.kind != .refund && router.erased[id] == nil && isFree(id, for: address, router))
         }
         return rule.kind == .refund ? nil : Caller(kind: .buyer, namedID: id, address: address)
     }
@@ -106,7 +115,21 @@ extension RecordMapper {
         {
             return false
         }
+        if isFree(browser, for: address, router) { return isKnown(address, router) }
         return addressesOfHolder(of: browser, router)?.contains(Digest(of: address).salted(with: browser)) == false
+    }
+
+    /// Returns true if the browser is not linked, and nobody with another address holds it.
+    private func isFree(_ browser: [UInt8], for address: [UInt8], _ router: CustomerRouter) -> Bool {
+        guard router.aliases[browser] == nil, earlierCalls?.logins[browser] == nil else { return false }
+        return addressesOfHolder(of: browser, router)?.contains(Digest(of: address).salted(with: browser)) ?? true
+    }
+
+    /// Returns true if the address is an account's, or is itself the id of a buyer.
+    private func isKnown(_ address: [UInt8], _ router: CustomerRouter) -> Bool {
+        let digest = Digest(of: address)
+        if router.aliases[address] != nil || !router.book.accounts(with: digest).isEmpty { return true }
+        return owners.hasOrdered(address) || earlierCalls?.known.contains(digest) == true
     }
 
     /// Returns the salted addresses of the browser's account. If it has none, they are those that were given in the

@@ -1,0 +1,61 @@
+"""A tracker's anonymous orders beside imported members, whose addresses only the file has."""
+
+import json
+
+from between_files import tier_changes
+from imports import append
+from served_shop import Shop, expect
+from silence import DAY, HOUR, START, instant
+from till import Till
+
+LADDER = [{"name": "tier", "rungs": [{"name": "top", "when": "spend_total >= 100"}, {"name": "rest"}]}]
+# Each member's id, and the name in their address.
+MEMBERS = {"c1": "c1", "c2": "c2", "c3": "c3"}
+
+
+def open_shop(shop: Shop) -> Till:
+    till = Till(
+        shop, ladders=LADDER, emit_from="first-start", identity={"link_accounts": False}, visitors={"keep": "30d"},
+        inputs=[{"topic": "shop.events"}, {"topic": "segment", "format": "segment"}], erasure={"within": "30d"},
+        attributes={"email": "contact", "marketing": "consent"})
+    till.go_to(START)
+    send_file(till, MEMBERS)
+    return till
+
+
+def send_file(till: Till, members: dict[str, str]) -> None:
+    rows = [f"o-{member},{member},{name}@shop.example,{instant(START - DAY)},10.00" for member, name in members.items()]
+    (path := till.shop.folder / "orders.csv").write_text("\n".join(["order_id,customer_id,email,date,total", *rows]))
+    till.send(f"import {path} --exported {instant(START)} --send")
+
+
+def call(shop: Shop, browser: str, **members: object) -> None:
+    append(shop, "segment", {"anonymousId": browser, "timestamp": instant(int(shop.clock.now()))} | members)
+
+
+def log_in(shop: Shop, browser: str, member: str, **traits: str) -> None:
+    call(shop, browser, type="identify", messageId=f"{browser}-{member}", userId=member, traits=traits)
+
+
+def order(shop: Shop, browser: str, name: str, **traits: str) -> None:
+    properties = {"order_id": f"{browser}-{name}", "total": 200, "email": f"{name}@shop.example"}
+    call(shop, browser, type="track", event="Order Completed", messageId=properties["order_id"], properties=properties,
+         context={"traits": traits})
+
+
+def expect_orders(shop: Shop, wanted: dict[str, int]) -> None:
+    def found() -> dict[str, int]:
+        return {name: orders for name, (orders, _) in shop.totals().items()}
+
+    shop.wait_for("the orders", lambda: sum(found().values()) == sum(wanted.values()))
+    expect(found(), wanted)
+
+
+def test_a_known_address_finds_its_customer_in_a_fresh_browser(shop: Shop) -> None:
+    open_shop(shop)
+    log_in(shop, "laptop", "c4", email="c4@shop.example")
+    order(shop, "laptop", "eve")
+    for name in "c1", "c4", "eve":
+        order(shop, f"phone-of-{name}", name)
+    order(shop, "phone-of-c1", "bea")
+    expect_orders(shop, {"c1": 2, "c2": 1, "c3": 1, "c4": 1, "eve@shop.example": 2, "bea@shop.example": 1})
