@@ -59,3 +59,16 @@ def test_a_known_address_finds_its_customer_in_a_fresh_browser(shop: Shop) -> No
         order(shop, f"phone-of-{name}", name)
     order(shop, "phone-of-c1", "bea")
     expect_orders(shop, {"c1": 2, "c2": 1, "c3": 1, "c4": 1, "eve@shop.example": 2, "bea@shop.example": 1})
+
+
+def test_the_checkouts_address_is_the_guests_contact(shop: Shop) -> None:
+    open_shop(shop)
+    log_in(shop, "tablet", "c1", email="c1@shop.example")
+    order(shop, "phone", "eve")
+    order(shop, "tablet", "bea")
+    order(shop, "tablet", "cy", email="c1@shop.example")
+    names = {"c1": "c1", "phone": "eve", "bea@shop.example": "bea", "cy@shop.example": "cy"}
+    expect_orders(shop, dict.fromkeys(MEMBERS | names, 1))
+    for customer, name in names.items():
+        details, _ = json.JSONDecoder().raw_decode(shop.rfmd(f"explain {customer} --json"))
+        expect((customer, details["contacts"].get("email")), (customer, f"{name}@shop.example"))

@@ -25,9 +25,16 @@ struct Caller {
     var ownsTraits = true
     /// True if a guest orders in a browser that is nobody else's, and that is therefore linked to them.
     var takesBrowser = false
+    /// True if an anonymous order has the address only from its checkout.
+    var isKnownByCheckout = false
 
     var id: [UInt8] { kind == .guest ? address ?? namedID : namedID }
     var addressDigest: Digest? { address.map { Digest(of: $0) } }
+
+    /// Returns the email contact that the call's traits lack, unless the order has gone to another customer.
+    func contact(of customer: UnsafeRawBufferPointer) -> [UInt8]? {
+        isKnownByCheckout && customer.elementsEqual(id) ? address : nil
+    }
 }
 
 /// What the earlier calls of the current batch have said, which the router has not seen yet.
@@ -80,9 +87,12 @@ extension RecordMapper {
         if isGuest(address, in: id, rule, router) {
             return Caller(
                 kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address,
-                takesBrowser: rule.kind != .refund && router.erased[id] == nil && isFree(id, for: address, router))
+                takesBrowser: rule.kind != .refund && router.erased[id] == nil && isFree(id, for: address, router),
+                isKnownByCheckout: inTraits != address)
         }
-        return rule.kind == .refund ? nil : Caller(kind: .buyer, namedID: id, address: address)
+        if rule.kind == .refund { return nil }
+        // Traits with another address keep it, so that their consent is not taken for the buyer's.
+        return Caller(kind: .buyer, namedID: id, address: address, isKnownByCheckout: inTraits == nil)
     }
 
     /// Passes the caller on to the router, and stores the owner of an anonymous purchase for its refunds.

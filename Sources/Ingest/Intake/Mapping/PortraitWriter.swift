@@ -22,6 +22,7 @@ final class PortraitWriter {
     private let grantParents: [String]
     private let hasPreviousRows: Bool
     private let hasPreviousAttributes: Bool
+    private let keepsEmail: Bool
     /// The value that is being converted.
     private let text = ByteBuffer()
     /// The paths that were read for the most recently written event. Set this to a non-nil value to collect them.
@@ -38,13 +39,26 @@ final class PortraitWriter {
         grantParents = mapping.grantParents
         hasPreviousRows = mapping.hasPreviousRows
         hasPreviousAttributes = mapping.hasPreviousAttributes
+        keepsEmail = mapping.schema.attributes.contains { $0.name == "email" && $0.type == .contact }
         actions = mapping.schema.actions.map { Array($0.utf8) }
     }
 
     /// Appends the portrait data of the event that `fields` is reading. Each JSON member is preceded by a comma.
-    func write(_ rule: MappingRule, to json: ByteBuffer) -> (hasContact: Bool, hasConsent: Bool) {
+    /// `email` takes the place of the record's own attribute. Without a rule, nothing else is written.
+    func write(_ rule: MappingRule?, email: [UInt8]?, to json: ByteBuffer) -> (hasContact: Bool, hasConsent: Bool) {
         var (isFirst, hasContact, hasConsent) = (true, false, false)
+        let address = keepsEmail ? email : nil
+        if let address {
+            json.append(text: ",\"attributes\":{\"email\":")
+            address.withUnsafeBytes(json.appendJSON)
+            (isFirst, hasContact) = (false, true)
+        }
+        guard let rule else {
+            if !isFirst { json.append(UInt8(ascii: "}")) }
+            return (hasContact, hasConsent)
+        }
         for attribute in rule.portrait.attributes where !fields.view.record.isLimitedToClicks {
+            if address != nil && attribute.name == "email" { continue }
             if isGrantForAnotherAddress(attribute, rule) { continue }
             let start = json.count
             json.append(text: isFirst ? ",\"attributes\":{" : ",")

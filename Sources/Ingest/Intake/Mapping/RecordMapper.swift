@@ -187,8 +187,10 @@ package final class RecordMapper {
             jsonWithPortraits.append(contentsOf: UnsafeRawBufferPointer(rebasing: json.bytes[event.json.dropLast()]))
             fields.item = event.item
             writer.paths = recordsExplanations ? PortraitPaths() : nil
+            let email = event.event.caller?.contact(of: fields.bytes(event.customer))
+            let (hasContact, hasConsent) = writer.write(event.portraitRule, email: email, to: jsonWithPortraits)
+            if email != nil && hasContact { pendingEvents[index].event.call = .own }
             if let rule = event.portraitRule {
-                let (hasContact, hasConsent) = writer.write(rule, to: jsonWithPortraits)
                 if hasConsent { appendNamedAddress(of: event, to: jsonWithPortraits) }
                 if hasContact || hasConsent || event.event.also.contains(where: { $0.plainAddress != nil }),
                     event.event.caller?.kind == .guest || isAnonymous(event.customer, by: rule.anonymousCall, rule)
