@@ -72,3 +72,49 @@ def test_the_checkouts_address_is_the_guests_contact(shop: Shop) -> None:
     for customer, name in names.items():
         details, _ = json.JSONDecoder().raw_decode(shop.rfmd(f"explain {customer} --json"))
         expect((customer, details["contacts"].get("email")), (customer, f"{name}@shop.example"))
+
+
+def recount(till: Till, options: str = "") -> None:
+    till.shop.stop()
+    till.shop.rfmd(f"recount --accept-loss {options}")
+    till.start()
+    till.shop.await_catch_up()
+
+
+def check_that_recounts_change_nothing(till: Till, orders: dict[str, int], buyer: str) -> None:
+    expect_orders(till.shop, orders)
+    # The second recount begins with what the first has kept.
+    for _ in range(2):
+        recount(till)
+    send_file(till, MEMBERS)
+    till.go_to(START + HOUR)
+    expect_orders(till.shop, orders)
+    till.shop.wait_for("the corrections", lambda: "wait for the import" not in till.shop.rfmd("status", None))
+    expect(tier_changes(till), [buyer])
+
+
+def test_a_recount_keeps_a_guest_apart_from_an_imported_member(shop: Shop) -> None:
+    till = open_shop(shop)
+    order(shop, "tablet", "eve")
+    log_in(shop, "tablet", "c1")
+    check_that_recounts_change_nothing(till, {"c1": 1, "c2": 1, "c3": 1, "tablet": 1}, "tablet")
+
+
+def test_a_recount_makes_no_customer_of_an_imported_address(shop: Shop) -> None:
+    till = open_shop(shop)
+    log_in(shop, "tablet", "c1")
+    order(shop, "tablet", "c2")
+    check_that_recounts_change_nothing(till, {"c1": 1, "c2": 2, "c3": 1}, "c2")
+
+
+def test_a_corrected_file_moves_an_address(shop: Shop) -> None:
+    till = open_shop(shop)
+    recount(till)
+    send_file(till, MEMBERS | {"c2": "c3", "c3": "c2"})
+    log_in(shop, "tablet", "c1")
+    order(shop, "tablet", "c2")
+    expect_orders(shop, {"c1": 1, "c2": 1, "c3": 2})
+    # An order has now relied on the file's address.
+    recount(till, "--undo-merges")
+    send_file(till, MEMBERS)
+    shop.wait_for("the order to move", lambda: shop.totals().get("c2") == (2, 21_000))

@@ -184,7 +184,8 @@ package struct Recount {
     private func saveAndPlan(_ inputs: RecountInputs, hasBegun: Bool) throws -> (() throws -> Void)? {
         for withOrders in [false, true] { unlink(keptPath(withOrders: withOrders)) }
         let saving = RecountSaving(
-            configuration: configuration, inputs: inputs, acceptsLoss: choices.acceptsLoss, reporter: reporter)
+            configuration: configuration, inputs: inputs, acceptsLoss: choices.acceptsLoss,
+            keepsImportedAddresses: !choices.undoesAllMerges, reporter: reporter)
         let saved = try saving.backUp(mayFail: choices.acceptsLoss || hasBegun)
         if choices.isFromScratch { return nil }
         var isDamaged = false

@@ -4,6 +4,7 @@ import Backup
 import Codec
 import Config
 import Folders
+import Intake
 import Model
 import Offline
 import Settings
@@ -19,6 +20,7 @@ struct RecountSaving {
     let configuration: Configuration
     let inputs: RecountInputs
     let acceptsLoss: Bool
+    let keepsImportedAddresses: Bool
     let reporter: Reporter
 
     /// Writes a backup into `backup.folder`, if that is set. Throws if it lacks any state, unless `mayFail`.
@@ -74,6 +76,7 @@ struct RecountSaving {
         var backup = RecountBackup(
             of: source.manifest, version: edited.version.with(fit), erased: erased, options, ports)
         backup.deletesImports = !keepsOrders && !configuration.sources.isEmpty
+        if backup.deletesImports && keepsImportedAddresses { backup.bookEntries = try importedAddresses(source.path) }
         let orders = keepsOrders ? try KeptOrders(edited, source.manifest, live, erased) : nil
         if let orders {
             try orders.prepare(source.path, completeSince: inputs.completeSince, acceptsLoss: acceptsLoss)
@@ -91,6 +94,21 @@ struct RecountSaving {
         }
         try orders?.finish(acceptsLoss: acceptsLoss)
         return source.manifest
+    }
+
+    private func importedAddresses(_ path: String) throws -> [AddressBook.Entry] {
+        guard let identity = configuration.identity else { return [] }
+        var aliases: [Digest: AliasTable.Alias] = [:]
+        var book: [Digest: AddressBook.Entry] = [:]
+        try BackupReader(path: path).forEachRecord(of: [.intake]) { record in
+            switch record.intakeState {
+            case .alias(let key, let alias)?: aliases[key] = alias
+            case .addresses(let key, let entry)?: book[key] = entry
+            default: break
+            }
+        }
+        let links = aliases.values.filter { !identity.ignores($0.id) }
+        return AddressBook.importedAddresses(in: links, Array(book.values)).filter { !identity.ignores($0.id) }
     }
 
     func warn(_ text: String) { reporter.notice("rfmd recount: warning: \(text)\n") }

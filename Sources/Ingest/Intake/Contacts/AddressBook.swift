@@ -17,12 +17,17 @@ package struct AddressBook: Sendable {
         var isSubscriber = false
         /// The digests of the addresses in a tracker's calls that were signed in as this id, the newest last.
         package var logins: [Digest] = []
+        /// After a recount, the digests of the addresses that the deleted imports had linked to this id.
+        package var imported: [Digest] = []
         /// The salted digest of the first address with which a tracker has reported an anonymous order for this id.
         package var firstBuyer: Digest?
         /// Without `identity`, the digest of the address that all sales of this id have given.
         var checkout: Digest?
         /// Without `identity`, the digest of the only buyer whose orders this id has paid.
         var paysFor: Digest?
+
+        /// The addresses by which a guest is recognised as this account.
+        var claims: [Digest] { logins + imported }
 
         package init(id: [UInt8], addresses: [[UInt8]] = [], isAccount: Bool = false) {
             (self.id, self.addresses, self.isAccount) = (id, addresses, isAccount)
@@ -46,14 +51,14 @@ package struct AddressBook: Sendable {
                 users[address]?.remove(id)
                 if users[address]?.isEmpty == true { users[address] = nil }
             }
-            for login in entries[id]?.logins ?? [] {
+            for login in entries[id]?.claims ?? [] {
                 accountsByLogin[login]?.remove(id)
                 if accountsByLogin[login]?.isEmpty == true { accountsByLogin[login] = nil }
             }
             if let buyer = entries[id]?.paysFor { payersByBuyer[buyer]?.remove(id) }
             entries[id] = newValue
             if let buyer = newValue?.paysFor { payersByBuyer[buyer, default: []].insert(id) }
-            for login in newValue?.logins ?? [] { accountsByLogin[login, default: []].insert(id) }
+            for login in newValue?.claims ?? [] { accountsByLogin[login, default: []].insert(id) }
             for address in newValue?.addresses ?? [] { users[address, default: []].insert(id) }
         }
     }
@@ -79,6 +84,7 @@ extension AddressBook.Entry {
         if let checkout { words.append("checkout=\(checkout)") }
         if let paysFor { words.append("pays=\(paysFor)") }
         words += logins.map { "login=\($0)" }
+        words += imported.map { "imported=\($0)" }
         let marks: [[UInt8]] = words.map { Array($0.utf8) }
         return [id] + marks + addresses
     }
@@ -101,6 +107,8 @@ extension AddressBook.Entry {
                 paysFor = buyer
             } else if let login = Self.digest(in: field, after: "login=") {
                 logins.append(login)
+            } else if let address = Self.digest(in: field, after: "imported=") {
+                imported.append(address)
             } else {
                 addresses.append(field)
             }

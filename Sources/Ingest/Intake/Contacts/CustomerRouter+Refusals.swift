@@ -15,8 +15,9 @@ extension CustomerRouter {
         let (person, given) = (aliases.survivor(of: namedID), addresses(in: event, contacts))
         if event.call != nil && person != namedID {
             // An anonymous call from a linked browser lifts no refusal, and gives the account no address.
-            let used = addingAddresses(of: person, to: [])
-            guard !given.isEmpty && !used.isEmpty && !given.contains(where: used.contains) else {
+            let imported: [Digest] = book[person]?.imported ?? []
+            let used = addingAddresses(of: person, to: []).map { Digest(of: $0) } + imported
+            guard !given.isEmpty && !used.isEmpty && !given.contains(where: { used.contains(Digest(of: $0)) }) else {
                 return apply(said.refusals, toAddressesOf: namedID, given, event, emit)
             }
             event.call = .stranger

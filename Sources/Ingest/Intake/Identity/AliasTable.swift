@@ -14,6 +14,8 @@ package struct AliasTable: Sendable {
         package var isFromInput = false
         /// True if `into` is an id that a payment provider has made up.
         package var isOfPayer = false
+        /// True if an import has given this address to the account.
+        package var isImported = false
         /// The merge number while the merge is open, or nil once it is closed.
         package var openMerge: Int64?
 

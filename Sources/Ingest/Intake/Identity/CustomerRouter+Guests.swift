@@ -23,7 +23,7 @@ extension CustomerRouter {
         let ids = [person] + aliases.aliases(of: person)
         let entries = ids.compactMap { book[$0] }.filter { !$0.isBrowser }
         let addresses = usableAddresses(ids + entries.flatMap(\.addresses))
-        return addresses.map { Digest(of: $0) } + entries.flatMap(\.logins)
+        return addresses.map { Digest(of: $0) } + entries.flatMap(\.claims)
     }
 
     /// Returns true if any reading has found this guest in the browser. A recount cannot find that out again once the
@@ -70,14 +70,17 @@ extension CustomerRouter {
         emit(.event(signUp, survivor: aliases.survivor(of: address)))
     }
 
-    /// Links a guest or a subscriber to the only account that has signed in with their address.
+    /// Links a guest or a subscriber to the account that an import gave their address, or else to the only one that
+    /// has signed in with it.
     private func linkToAccount(
         _ address: [UInt8], _ event: RecordMapper.Event, at time: Int64, now: Int64, _ emit: (Output) -> Void
     ) {
         // An address that has signed in is an account itself.
         guard let entry = book[address], entry.logins.isEmpty, aliases[address] == nil else { return }
         let digest = Digest(of: address)
-        let accounts = Set(book.accounts(with: digest).map(aliases.survivor))
+        let claimants = book.accounts(with: digest)
+        let imported = claimants.filter { book[$0]?.imported.contains(digest) == true }
+        let accounts = Set((imported.isEmpty ? claimants : imported).map(aliases.survivor))
         guard accounts.count == 1, let account = accounts.first else { return }
         // An account that merely changes to a subscriber's address may be somebody else's, who has not agreed.
         if entry.isGuest || entry.isSubscriber && Set(ownAddresses(of: account)) == [digest] {

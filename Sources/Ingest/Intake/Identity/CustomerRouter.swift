@@ -291,6 +291,7 @@ package final class CustomerRouter {
         var alias = AliasTable.Alias(id: id, into: survivor, isExplicit: event.kind == .merge, openMerge: lastMerge)
         alias.isFromInput = alias.isExplicit && position?.topic != requestsTopic
         alias.isOfPayer = event.isPayer && event.customer.elementsEqual(survivor)
+        noteOrigin(of: &alias, event)
         aliases.add(alias)
         changes.aliases.append((id, alias))
         var leave = ControlRecord(.leave, time: event.time)

@@ -12,6 +12,8 @@ package struct RecountBackup {
     package var keepOrders: (_ old: Engine, _ new: Engine) -> Void = { _, _ in }
     /// Returns what is to be kept of a record of the intake's state. It is called after the last `keepOrders`.
     package var keepIntakeRecord: (CopiedRecord) -> CopiedRecord? = { _ in nil }
+    /// The entries with which the intake's address book begins.
+    package var bookEntries: [AddressBook.Entry] = []
     /// Whether the kept orders include some from inputs that were replaced.
     package var outlivesInputs = false
     /// Whether the imported orders are deleted, so that their customers must wait for a new import.
@@ -45,6 +47,10 @@ package struct RecountBackup {
         if backup.isFromSnapshotsAlone { topics.append(.versions) }
         for topic in topics {
             try writer.beginRecords(topic)
+            for entry in bookEntries where topic == .intake {
+                let record = IntakeStateRecord.addresses(key: Digest(of: entry.id), entry)
+                try writer.append(CopiedRecord(key: record.key, value: record.value))
+            }
             try open().forEachRecord(of: [topic]) { (record) throws(TextFailure) in
                 if let kept = kept(record, of: topic) { try writer.append(kept) }
             }

@@ -95,6 +95,7 @@ package enum IntakeStateRecord: Equatable {
         case .alias(_, let alias):
             alias.map {
                 var words = [$0.isExplicit ? "merge" : "link"] + ($0.openMerge.map { [String($0)] } ?? [])
+                if $0.isImported { words.append("import") }
                 if $0.isFromInput { words.append("input") }
                 if $0.isOfPayer { words.append("payer") }
                 return Array(([$0.id, $0.into] + words.map { Array($0.utf8) }).joined(separator: [Self.separator]))
@@ -148,6 +149,7 @@ package enum IntakeStateRecord: Equatable {
                     // The router counts on from this number, so a damaged one must not overflow.
                     openMerge: number(at: 3).map { (0..<1 << 62).contains($0) ? $0 : 0 })
             }
+            alias?.isImported = parts.dropFirst(3).contains(Array("import".utf8))
             alias?.isFromInput = parts.last == Array("input".utf8)
             alias?.isOfPayer = parts.last == Array("payer".utf8)
             self = .alias(key: digest, alias)
