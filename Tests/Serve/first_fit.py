@@ -14,8 +14,8 @@ TOP = [f"c{number:03}" for number in range(81, 101)]
 HISTORY = [(number, f"c{number:03}", START - DAY, number, "paid") for number in range(1, 101)]
 
 
-def open_shop(shop: Shop) -> Till:
-    till = Till(shop, ladders=LADDER, emit_from="first-start", backup={"folder": str(shop.folder / "backups")})
+def open_shop(shop: Shop, ladders: list[dict] = LADDER) -> Till:
+    till = Till(shop, ladders=ladders, emit_from="first-start", backup={"folder": str(shop.folder / "backups")})
     till.go_to(START)
     till.send(till.export(HISTORY, START, announces=False))
     shop.wait_for("the customers", lambda: len(shop.totals()) == len(HISTORY))
@@ -86,3 +86,12 @@ def test_a_restore_does_not_hide_the_earlier_events(shop: Shop) -> None:
     output = shop.rfmd("fit --apply")
     shop.wait_for("the tier changes", lambda: set(TOP) <= set(tier_changes(till)))
     expect_words(output, "causes about 20 events")
+
+
+def test_neither_grace_nor_margin_keeps_a_tier_that_was_never_announced(shop: Shop) -> None:
+    # A comparison with a missing percentile is false, so everybody begins at the top.
+    rungs = [{"name": "top", "when": "!(spend_total <= percentile(spend_total, 80))"}, {"name": "rest"}]
+    till = open_shop(shop, [{"name": "tier", "grace": "7d", "margin": 1.25, "rungs": rungs}])
+    shop.rfmd("fit --apply")
+    await_fitted_tiers(shop)
+    expect(till.events(), [])

@@ -111,13 +111,17 @@ extension Engine {
         defer { store.close(row, savedBlock) }
         let verdictsToRestore = carryShadowVerdicts(ordinal, sweep)
         translateRungs(row, sweep)
+        let isSilentFit = rules.fit?.isSilent == true && sweep.oldRules.awaitsFit
+        // Nobody has received the provisional rungs, so no grace period, margin or hold may keep a customer on one.
+        for ladder in rules.ladders.indices where isSilentFit && rules.inputs(of: rules.ladders[ladder]).readsFit {
+            row.pointee.setRung(ladder, CustomerRow.noRung)
+        }
         profileMarks?.insert(ordinal)
         customerCounters.addRungs(of: row)
         let entries = store.entries(of: row)
         for index in entries.indices where ![.warning, .downgrade, .paid, .orderState].contains(entries[index].kind) {
             entries[index].setTime(entries[index].time, zone: rules.constants.zone)
         }
-        let isSilentFit = rules.fit?.isSilent == true && sweep.oldRules.awaitsFit
         let mute: Mute = isSilentFit ? .backfill : self.mute(ofDeadline: sweep.clock)
         let removedTags = sweep.translation.map { translatePortrait(ordinal, $0, from: sweep.oldRules) } ?? []
         // The memory may hold refusals of a consent that the old rules did not declare.
