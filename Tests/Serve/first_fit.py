@@ -4,7 +4,7 @@ import json
 
 from between_files import tier_changes
 from served_shop import Shop, expect, expect_words
-from silence import DAY, START, instant
+from silence import DAY, START, instant, purchase
 from till import Till
 
 LADDER = [{"name": "tier", "rungs": [
@@ -95,3 +95,16 @@ def test_neither_grace_nor_margin_keeps_a_tier_that_was_never_announced(shop: Sh
     shop.rfmd("fit --apply")
     await_fitted_tiers(shop)
     expect(till.events(), [])
+
+
+def test_an_imports_hints_suit_the_shop(shop: Shop) -> None:
+    shop.configure(contact={"wait_for_orders": True})
+    till = open_shop(shop)
+    before = shop.rfmd(till.export(HISTORY, START, announces=False))
+    expect_words(before, "stand still", "publish a fit")
+    shop.wait_for("the lag", till.is_idle)
+    till.go_to(START + DAY)
+    expect(shop.post(purchase("new", START + DAY)), 200)
+    shop.wait_for("the live order", lambda: "new" in shop.totals())
+    after = shop.rfmd(till.export(HISTORY, START, announces=False))
+    expect(("this emits" in before, "stand still" in after), (False, False))

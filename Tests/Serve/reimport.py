@@ -3,7 +3,7 @@
 import json
 
 from processes import request
-from served_shop import Shop, expect
+from served_shop import Shop, expect, expect_words
 from silence import DAY, HOUR, START, purchase
 from till import Till
 
@@ -165,3 +165,13 @@ def test_a_backup_keeps_the_wait(shop: Shop) -> None:
     repair.send(FILE | {"quiet0": (50, 95), "quiet1": (50, 200)})
     repair.await_corrections(after=20)
     repair.check()
+
+
+def test_commands_say_that_imported_orders_are_missing(shop: Shop) -> None:
+    repair = Repair(shop, "big0")
+    shop.stop()
+    output = shop.rfmd("recount --accept-loss")
+    repair.till.start()
+    shop.wait_for("the warning", lambda: "lack orders since the recount" in shop.rfmd("query", None), every=1)
+    expect_words(shop.rfmd("explain big1", None), "lack orders since the recount")
+    expect_words(output, "Imported orders were deleted")

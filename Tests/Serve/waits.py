@@ -2,7 +2,7 @@
 
 import json
 
-from served_shop import Shop, expect
+from served_shop import Shop, expect, expect_words
 from silence import DAY, HOUR, START, instant, purchase
 from undo import DUE, SEED, EditableShop, PlaybookOracle, Story, await_rules, publish, rules, summaries
 
@@ -71,3 +71,10 @@ def test_a_recount_keeps_the_waits(shop: Shop) -> None:
     story.crash()
     story.trade(4 * DAY, 10)
     expect_trials(story, story.oracle)
+
+
+def test_a_reload_reports_a_changed_wait(shop: Shop) -> None:
+    given = rules(gold=300, silence=5)
+    shop.start(destinations=[], **given)
+    shop.configure(playbooks=[each | {"wait": "7h"} for each in given["playbooks"]])
+    expect_words(shop.rfmd("reload"), "Changed: the playbook 'win_back' has a new wait")

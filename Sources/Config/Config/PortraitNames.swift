@@ -32,6 +32,8 @@ package struct PortraitNames: Equatable {
 
     private var entries: [Entry]
     private var actionOnlyDestinations: [String] = []
+    /// The file does not hold these, so only a reload can compare them.
+    private var playbooks: [PlaybookSource] = []
 
     package init(_ configuration: Configuration) {
         let (version, settings) = (configuration.version, configuration.settings)
@@ -40,6 +42,7 @@ package struct PortraitNames: Equatable {
         entries += version.schema.actions.map { Entry(kind: .action, name: $0) }
         entries += version.tags.map { Entry(kind: .tag, name: $0.name) }
         entries += version.playbooks.map { Entry(kind: .playbook, name: $0.name, type: $0.phase) }
+        playbooks = version.playbooks
         for destination in settings.destinations {
             let chosen = ChosenEvents(destination, settings)
             let defaults = chosen.ladders + (chosen.hasWarnings ? ["warnings"] : [])
@@ -86,7 +89,15 @@ package struct PortraitNames: Equatable {
                 text: "\(entry.text) \(change), which permanently deletes its stored values\(optOutNote)",
                 deletesValues: true)
         }
-        return removedOrChanged
+        let adjusted = playbooks.compactMap { playbook -> Change? in
+            guard let before = old.playbooks.first(where: { $0.name == playbook.name }), before != playbook,
+                before.phase == playbook.phase
+            else { return nil }
+            let change =
+                before.wait == playbook.wait ? "new settings" : "a new wait, also for the customers who are waiting"
+            return Change(kind: .playbook, text: "the playbook '\(playbook.name)' has \(change)")
+        }
+        return removedOrChanged + adjusted
             + entries.filter { $0.kind != .destination && match($0, in: old) == nil }.map {
                 Change(kind: $0.kind, text: "\($0.text) is added")
             }

@@ -44,6 +44,13 @@ package struct ImportSender {
     /// Whether the rules need a fit and have none. It is false if this user may not read the published fits.
     package var isFitMissing: Bool { (try? fitter.isFitMissing()) == true }
 
+    /// Whether the time stands still at the end of the files. It is false if the intake's state cannot be read.
+    package var livesOnFiles: Bool {
+        guard configuration.watchOptions.mayLiveOnFiles else { return false }
+        let watch = try? IntakeTopic(name: configuration.outputs.intake, client: client).sourceWatch(configuration)
+        return watch?.livesOnFiles(afterImportAt: clock.now()) == true
+    }
+
     /// The sender reaches the topics only through `brokers`, which are the configured ones unless they are given.
     package init(
         _ configuration: Configuration, _ options: SendingOptions, on brokers: (any Brokers)? = nil,

@@ -108,6 +108,9 @@ package final class CustomerQueryRunner {
         let away = status.elements("shards").count { $0.string("state") == "away" }
         let unavailable = Caveats.sentence(unavailableShards: away)
         if let unavailable, !caveats.contains(unavailable) { warn(unavailable + "\n") }
+        if status.member("import_awaited")?.asText == "true" {
+            warn("some customers lack orders since the recount, so the results are incomplete until the import\n")
+        }
         if status.member("orders_are_stale")?.asText == "true", let known = status.string("orders_known_until") {
             warn("the results lack the orders after \(known), because no later file has been imported\n")
         }

@@ -147,7 +147,7 @@ package struct Recount {
         }
         if !configuration.sources.isEmpty && !choices.keepsOrders {
             reporter.result(
-                "Orders sent by 'rfmd import --send' were deleted too: send them again once rfmd has started. Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
+                "Imported orders were deleted too: import them again once rfmd has started (rfmd import --send). Refunds of those orders become dead letters; the import says how to replay them (rfmd dlq).\n"
             )
             guard correctsSubscribers else { return }
             reporter.result(

@@ -52,7 +52,7 @@ struct ImportNextStep {
         let config = invocation.configOption
         if isFitMissing {
             NextStep.print(
-                "the rules need a fit and have none. Once rfmd has read enough orders, publish a fit (this emits the resulting tier changes): "
+                "the rules need a fit and have none. Once rfmd has read enough orders, publish a fit: "
                     + "rfmd fit --apply\(config)")
         }
         if invocation.installation(settings).isServe {

@@ -196,13 +196,18 @@ package final class SourceWatch {
         let now = arrivedAt ?? latest
         if mark.kind == .importEnds {
             if latest > filesUntil ?? .max { (filesUntil, isFilesUntilUnsaved) = (latest, true) }
-        } else if filesUntil == nil, options.mayLiveOnFiles,
-            sources.values.allSatisfy({ $0.orders.rhythm.latest ?? .min < now - SourceWatch.livePeriod })
-        {
+        } else if filesUntil == nil, livesOnFiles(afterImportAt: now) {
             (filesUntil, isFilesUntilUnsaved) = (latest, true)
             announceFiles()
             judge()
         }
+    }
+
+    /// Returns true if the time stands still after an import at `now`.
+    package func livesOnFiles(afterImportAt now: Int64) -> Bool {
+        guard options.mayLiveOnFiles else { return false }
+        if filesUntil != nil { return true }
+        return sources.values.allSatisfy { $0.orders.rhythm.latest ?? .min < now - SourceWatch.livePeriod }
     }
 
     private func leaveFiles() {

@@ -116,6 +116,7 @@ extension Cockpit {
             json.string("connection_problem", followers.compactMap(\.connectionProblem).first)
             json.decimal("behind_seconds", allShards.compactMap(\.lagMilliseconds).max().map { Int128($0) }, digits: 3)
             write(ordersKnownUntil: shards.ordersKnownUntil, to: json)
+            json.bool("import_awaited", allShards.contains { $0.isAwaitingImport })
             json.number("compared", Int64(followers.reduce(0) { $0 + $1.verifiedBatches }))
             json.number("defects", Int64(followers.reduce(0) { $0 + $1.mismatches }))
             json.objects("shards", allShards) { shard in

@@ -45,7 +45,7 @@ package final class StaticShard: ShardProvider, @unchecked Sendable {
         status.shards = [
             .init(
                 index: index, customers: engine.customerCount, asOf: engine.clock, lagMilliseconds: 0,
-                ordersKnownUntil: engine.ordersKnownUntil)
+                ordersKnownUntil: engine.ordersKnownUntil, isAwaitingImport: engine.isAwaitingImport)
         ]
         self.status = status
     }

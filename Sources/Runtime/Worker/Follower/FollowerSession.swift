@@ -148,7 +148,8 @@ final class FollowerSession {
                 lagMilliseconds: followed.lagMilliseconds(source),
                 appliedJournalOffset: followed.appliedJournalOffset(),
                 millisecondsSinceCaughtUp: followed.millisecondsSinceCaughtUp, confirmedAt: followed.confirmedAt,
-                ordersKnownUntil: followed.shard?.engine.ordersKnownUntil)
+                ordersKnownUntil: followed.shard?.engine.ordersKnownUntil,
+                isAwaitingImport: followed.shard?.engine.isAwaitingImport == true)
         }
         let verified = shards.reduce(previouslyVerified) { $0 + $1.verifiedBatches }
         follower.update { ($0.shards, $0.verifiedBatches) = (status, verified) }
