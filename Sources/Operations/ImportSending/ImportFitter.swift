@@ -47,7 +47,7 @@ struct ImportFitter {
                 return report("The orders will be sent without a fit: \(reason)\n")
             }
             let runner = CustomerQueryRunner(configuration, options.reporter)
-            try topic.publish(FirstFit.prepare(fit, configuration, client, runner, report: report))
+            try topic.publish(FirstFit.prepare(fit, configuration, client, runner, clock: clock, report: report))
             report("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer"))\n")
         }
         // Wait for an existing fit too, because an earlier run may have published it and then given up waiting.

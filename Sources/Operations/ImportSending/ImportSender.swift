@@ -51,7 +51,7 @@ package struct ImportSender {
         return watch?.livesOnFiles(afterImportAt: clock.now()) == true
     }
 
-    /// The sender reaches the topics only through `brokers`, which are the configured ones unless they are given.
+    /// The sender writes only to `brokers`, which are the configured ones unless they are given.
     package init(
         _ configuration: Configuration, _ options: SendingOptions, on brokers: (any Brokers)? = nil,
         clock: TrustedClock = TrustedClock()
@@ -264,10 +264,8 @@ package struct ImportSender {
     private func unloadedNamesWarning(_ importer: Importer, _ live: LiveTopics) -> String {
         let (names, deadline) = (importer.namesWithColumns, clock.elapsed() + Self.reloadMilliseconds)
         var unknown: [String] = []
+        let progress = clock.readLimit(2 * Self.reloadMilliseconds)
         func isBehind() throws(TransportFailure) -> Bool {
-            let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
-                if clock.elapsed() > deadline + Self.reloadMilliseconds { throw .retriable("no answer") }
-            }
             guard try client.groupHasMembers() else { return false }
             return try live.reader.allShards(of: client, configuration.outputs, progress: progress) { version in
                 let missing = names.filter { !version.schema.names.contains($0) }

@@ -11,16 +11,15 @@ import Threads
 import Worker
 
 package enum FirstFit {
-    /// A read waits for open transactions, so it needs a time limit.
     private static let timeoutMilliseconds: Int64 = 30_000
 
     /// Returns the fit as it is to be published, and reports how many events it causes.
     package static func prepare(
         _ fit: Fit, _ configuration: Configuration, _ client: any Brokers, _ runner: CustomerQueryRunner,
-        report: (String) -> Void
+        clock: TrustedClock = TrustedClock(), report: (String) -> Void
     ) -> Fit {
         var prepared = fit
-        prepared.isSilent = isSilent(configuration, client)
+        prepared.isSilent = isSilent(configuration, client, clock)
         if prepared.isSilent {
             report("This first fit causes no events, because the shop has announced nothing yet.\n")
         } else if let count = runner.eventCount(under: configuration.version.with(fit)) {
@@ -31,13 +30,10 @@ package enum FirstFit {
 
     /// Returns true if the running rules wait for a fit, and the shop has announced nothing. Returns false if it cannot
     /// tell, for example without the ACLs, because a subscriber that misses a change keeps a wrong tier.
-    private static func isSilent(_ configuration: Configuration, _ client: any Brokers) -> Bool {
+    private static func isSilent(_ configuration: Configuration, _ client: any Brokers, _ clock: TrustedClock) -> Bool {
         guard !configuration.hasMarketingDestination, let reader = try? client.reader() else { return false }
         defer { reader.close() }
-        let deadline = TrustedClock.monotonic() + timeoutMilliseconds
-        let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
-            if TrustedClock.monotonic() > deadline { throw .retriable("the daemon still has an open transaction") }
-        }
+        let progress = clock.readLimit(timeoutMilliseconds)
         do throws(TransportFailure) {
             if try mayHaveAnnounced(configuration, client, reader, progress: progress) { return false }
             return try reader.allShards(of: client, configuration.outputs, progress: progress) {

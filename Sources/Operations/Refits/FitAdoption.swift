@@ -52,13 +52,14 @@ package struct FitAdoption {
         let reader = try client.reader()
         defer { reader.close() }
         let start = clock.elapsed()
+        let progress = clock.readLimit(FitAdoption.timeoutMilliseconds + FitAdoption.noticeMilliseconds)
         var hasReportedWait = false
         while true {
             let waited = clock.elapsed() - start
             let isLate = waited > FitAdoption.timeoutMilliseconds
             do throws(TransportFailure) {
                 if try !client.groupHasMembers() { return true }
-                if try allShardsHaveAFit(reader, until: start + FitAdoption.timeoutMilliseconds) { return true }
+                if try reader.allShards(of: client, topics, progress: progress, use: { $0.fit != nil }) { return true }
             } catch {
                 // A group's coordinator may be moving, or may not have been chosen yet.
                 guard case .retriable = error, !isLate else { throw error }
@@ -71,15 +72,15 @@ package struct FitAdoption {
             clock.sleep(500)
         }
     }
+}
 
-    private func allShardsHaveAFit(_ reader: any TopicReader, until deadline: Int64) throws(TransportFailure) -> Bool {
-        // A read waits for open transactions, so it needs a time limit of its own.
-        let progress: () throws(TransportFailure) -> Void = { () throws(TransportFailure) in
-            if clock.elapsed() > deadline + FitAdoption.noticeMilliseconds {
-                throw .retriable("the daemon still has an open transaction")
-            }
+extension TrustedClock {
+    /// Returns a `progress` callback that ends a read after this time. A read would wait for open transactions for ever.
+    package func readLimit(_ milliseconds: Int64) -> () throws(TransportFailure) -> Void {
+        let deadline = elapsed() + milliseconds
+        return { () throws(TransportFailure) in
+            if self.elapsed() > deadline { throw .retriable("the daemon still has an open transaction") }
         }
-        return try reader.allShards(of: client, topics, progress: progress) { $0.fit != nil }
     }
 }
 
