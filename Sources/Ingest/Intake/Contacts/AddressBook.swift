@@ -55,7 +55,10 @@ package struct AddressBook: Sendable {
                 accountsByLogin[login]?.remove(id)
                 if accountsByLogin[login]?.isEmpty == true { accountsByLogin[login] = nil }
             }
-            if let buyer = entries[id]?.paysFor { payersByBuyer[buyer]?.remove(id) }
+            if let buyer = entries[id]?.paysFor {
+                payersByBuyer[buyer]?.remove(id)
+                if payersByBuyer[buyer]?.isEmpty == true { payersByBuyer[buyer] = nil }
+            }
             entries[id] = newValue
             if let buyer = newValue?.paysFor { payersByBuyer[buyer, default: []].insert(id) }
             for login in newValue?.claims ?? [] { accountsByLogin[login, default: []].insert(id) }
