@@ -51,8 +51,8 @@ struct CockpitStores {
         segments = lock == nil ? nil : SegmentStore("\(folder)/segments.db")
         users = try UserStore("\(folder)/people")
         tokens = try TokenStore("\(folder)/tokens") {
-            logger.notice(.tokenChanged, "API token changed", [("name", $0), ("access", $1)])
-            if $1 == "revoked" { marker.write() }
+            logger.notice(.tokenChanged, "API token changed", [("name", $0), ("access", $1.rawValue)])
+            if $1 == .revoked { marker.write() }
         }
     }
 

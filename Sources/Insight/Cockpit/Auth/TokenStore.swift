@@ -6,7 +6,7 @@ import Synchronization
 
 package final class TokenStore: CredentialStore, Sendable {
     /// A revoked token keeps its entry, so that a restore can tell it from a lost one.
-    private enum Access: String { case viewer, editor, manager, revoked }
+    package enum Access: String { case viewer, editor, manager, revoked }
 
     private struct Entry {
         var access: Access
@@ -17,7 +17,7 @@ package final class TokenStore: CredentialStore, Sendable {
         var hasAccess: Bool { access != .revoked && isConfirmed }
     }
 
-    package typealias Observer = @Sendable (_ name: String, _ access: String) -> Void
+    package typealias Observer = @Sendable (_ name: String, _ access: Access) -> Void
 
     static let prefix = "rfmd_"
     private let path: String
@@ -94,7 +94,7 @@ package final class TokenStore: CredentialStore, Sendable {
             if access == .revoked { throw TextFailure(text: "there is no token called '\(name)'") }
             entries[name]?.isConfirmed = true
         }
-        onChange(name, access.rawValue)
+        onChange(name, access)
     }
 
     private func set(_ name: String, _ access: Access, _ token: String, _ now: Int64) throws(TextFailure) {
@@ -108,7 +108,7 @@ package final class TokenStore: CredentialStore, Sendable {
             let time = max(now, (entries[name]?.changedAt ?? 0) + 1)
             entries[name] = Entry(access: access, hash: TokenStore.hash(token), changedAt: time)
         }
-        onChange(name, access.rawValue)
+        onChange(name, access)
     }
 
     /// Applies a change once it has been written to disk.
