@@ -168,6 +168,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Server(http.server.ThreadingHTTPServer):
     """A browser that goes while it is answered is no error."""
 
+    # Each of the two browsers opens six connections at once, and the kernel drops those that do not fit.
+    request_queue_size = 64
+
     def handle_error(self, request: typing.Any, client_address: typing.Any) -> None:
         if not isinstance(sys.exc_info()[1], ConnectionError):
             super().handle_error(request, client_address)
