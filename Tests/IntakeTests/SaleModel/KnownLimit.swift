@@ -35,12 +35,27 @@ enum KnownLimit: String, CaseIterable {
             return namesID && shop.history?.hasOrderIDs == false && news.contains { $0.topic == "web" }
                 && !news.contains { $0.topic == "shop" }
         case .numberOfAnUnmatchedID:
+            if namesID && Self.chargeOfAnUnreportedOrderTakesPurchase(of: sale, in: shop) { return true }
             return namesID
                 && shop.sales.filter { $0.id == sale.number }.contains { other in
                     Self.trackedIDCouldBeANumber.applies(to: other, in: shop)
                         || Self.refundPrecedesAnOrder(of: other, or: sale, in: shop)
                 }
         }
+    }
+
+    /// Returns true if the purchase, and a charge whose number is the sale's id, both arrive before the sale's order.
+    private static func chargeOfAnUnreportedOrderTakesPurchase(of sale: InventedShop.Sale, in shop: InventedShop)
+        -> Bool
+    {
+        guard let other = shop.sales.first(where: { $0.number == sale.id && $0.fate == .unreported }) else {
+            return false
+        }
+        func arrival(_ topic: String, _ sale: InventedShop.Sale) -> Int {
+            shop.deliveries(of: sale).first { $0.report.news.topic == topic && $0.report.news != .signUp }?.arrival
+                ?? .max
+        }
+        return max(arrival("web", sale), arrival("stripe", other)) < arrival("shop", sale)
     }
 
     /// Returns true if the tracker reports only the sale's refund, before the webhooks have shown both orders.
