@@ -49,8 +49,9 @@ import Testing
 
     /// Seeds that once found bugs in the intake, the stage that maps and repartitions records. They involve a machine
     /// that starts with its clock days behind, a clock that was temporarily ahead, and a hanging transaction on a
-    /// broker.
-    @Test(arguments: [1, 141, 725, 2_735, 7_440] as [UInt64]) func intakeRegressionSeedsStillPass(seed: UInt64) {
+    /// broker. In the last one, the clock is corrected while the process is paused.
+    @Test(arguments: [1, 141, 725, 2_735, 7_440, 990_008_050] as [UInt64])
+    func intakeRegressionSeedsStillPass(seed: UInt64) {
         let outcome = Simulation.run(seed)
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }

@@ -109,4 +109,12 @@ import Threads
         advance(30_000, 0)
         #expect(clock.isSteady)
     }
+
+    /// The system time is corrected while the process is paused, so nothing has read the clock since the jump.
+    @Test func clockIsNotSteadyAfterAJumpThatNothingHasRead() {
+        let time = Mutex((real: Self.now - 3 * 86_400_000, monotonic: Int64(0)))
+        let clock = TrustedClock(settleMilliseconds: 30_000, sources: { time.withLock { $0 } })
+        time.withLock { $0 = (Self.now + 60_000, 60_000) }
+        #expect(!clock.isSteady)
+    }
 }

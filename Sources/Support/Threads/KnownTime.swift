@@ -46,12 +46,13 @@ package final class KnownTime: Sendable {
 
     /// Follows a clock that has not leapt. It follows only a steady clock backwards, because a machine may start in 1970.
     package func follow(_ clock: TrustedClock) {
+        let isSteady = clock.isSteady
         let now = clock.unconfirmedNow()
         guard holding(now) == nil, clock.jump == nil else { return }
         guard let known = state.withLock({ $0.time }) else { return replace(with: now) }
         let isAhead = now - Self.storeInterval >= known
         let isBehind = now + Self.storeInterval <= known
-        if isAhead || isBehind && clock.isSteady { replace(with: now) }
+        if isAhead || isBehind && isSteady { replace(with: now) }
     }
 
     private func replace(with time: Int64) {

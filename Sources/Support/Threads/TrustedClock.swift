@@ -101,7 +101,12 @@ package final class TrustedClock: Sendable {
 
     /// True if no jump is pending and at least twice `settleMilliseconds` has passed since startup. The startup delay
     /// is for machines without a battery-backed clock, whose time is wrong until they reach a time server.
+    ///
+    /// Read this before the time that it vouches for. A time that was read earlier may predate a jump that has been
+    /// adopted since.
     package var isSteady: Bool {
+        // Only a reading detects a jump, and there may have been none since the system time was set.
+        _ = unconfirmedNow()
         let monotonic = sources().monotonic
         return state.withLock { $0.candidate == nil } && monotonic - startedAt >= 2 * settleMilliseconds
     }

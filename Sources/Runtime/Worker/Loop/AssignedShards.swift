@@ -115,6 +115,7 @@ final class AssignedShards {
     private func nextSlice(_ active: ActiveShard) throws(WorkerFailure) -> Slice? {
         let (shard, configured) = (active.shard, session.configuredVersion)
         shard.confirmOrderDates(to: ports.clock, headers: source.headers)
+        let isSteady = ports.clock.isSteady
         let (wallTime, leaptTo) = ports.clock.read()
         if (shard.versionDigest != configured.digest || active.profiles.needsSweep) && shard.engine.isSettled {
             try shard.checkCompatible(configured, session.versions)
@@ -122,7 +123,7 @@ final class AssignedShards {
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
         // moment. Wait for the clock to settle rather than rejecting the records.
-        if !ports.clock.isSteady && shard.hasRecordTooFarAhead(of: leaptTo ?? wallTime) {
+        if !isSteady && shard.hasRecordTooFarAhead(of: leaptTo ?? wallTime) {
             if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil
         }
