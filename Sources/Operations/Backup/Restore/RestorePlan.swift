@@ -33,6 +33,8 @@ package struct RestorePlan {
     package private(set) var losses: [String] = []
     /// Records that may be missing.
     package private(set) var doubts: [String] = []
+    /// True if the doubts say that requests may be missing.
+    private(set) var mayLackRequests = false
     package var mayLackInputs: Bool { !(losses + doubts).isEmpty }
     /// What is left behind without affecting the state.
     package private(set) var notes: [String] = []
@@ -160,6 +162,7 @@ package struct RestorePlan {
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
             try lacksGap(requests, continuedIn: options.topics.requests)
         else { return }
+        mayLackRequests = true
         doubts.append("requests since \(backup.timeText): repeat any 'rfmd merge', 'erase' or 'import --send'")
     }
 
