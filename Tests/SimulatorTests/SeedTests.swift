@@ -61,6 +61,11 @@ import Testing
         #expect(outcome.passed, "\(outcome.violations)")
     }
 
+    @Test func anOrderMovesAfterARestoreAlthoughTheClockStartsLate() {
+        let outcome = Simulation.run(991_008_635)
+        #expect(outcome.passed, "\(outcome.violations)")
+    }
+
     /// Seeds for bugs that were found in runs with restores. They involve outputs that expire after a move, an erased id
     /// that returns and is merged or erased again, removed tags, requests that a backup had not read, a recreated topic
     /// that resembles the old one, and an intake that freezes before the first erasure. The last four have

@@ -8,6 +8,9 @@ import Model
 import Threads
 
 final class IntakeMapper {
+    /// With `identity`, the clock dates undated updates. If it is behind, they lose against those that a restore has kept.
+    private var toleranceOfUnsteadyClock: Int64 { identity == nil ? RecordApplier.clockTolerance : 60_000 }
+
     /// A reading of the wall clock, and whether the clock is steady or may still be corrected.
     struct ClockReading {
         let isSteady: Bool
@@ -77,8 +80,8 @@ final class IntakeMapper {
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.wallTime)
             // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
             // one may be wrong, and that should not cause a rejection.
-            if usesWallClock && !now.isSteady && timestamp > now.wallTime + RecordApplier.clockTolerance {
-                return (count, "its timestamp is days ahead of this machine's clock, which may still be corrected")
+            if usesWallClock && !now.isSteady && timestamp > now.wallTime + toleranceOfUnsteadyClock {
+                return (count, "its timestamp is ahead of this machine's clock, which may still be corrected")
             }
             identity?.router.position = (partition.topic, Int(partition.partition), record.offset, timestamp)
             identity?.noteRead(timestamp, now: now.knownTime, &batch)
