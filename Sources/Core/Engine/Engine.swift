@@ -158,6 +158,20 @@ package final class Engine {
         var isUndo: Bool
         /// Maps the indexes of portrait fields from the old rules to the new ones. It is nil if no index changes.
         var translation: FieldTranslation?
+        var isSilentFit: Bool
+        /// The indexes of the ladders whose rungs a silent fit replaces.
+        var provisionalLadders: [Int]
+
+        init(from old: Ruleset, names: RuleNames, to new: Ruleset, at clock: Int64, cursor: Int = 0) {
+            (self.cursor, self.clock) = (cursor, clock)
+            (oldRules, oldNames) = (old, names)
+            introducesFirstFit = new.hasFirstFit(after: old)
+            isUndo = new.undoesLastEdit(of: old)
+            translation = FieldTranslation(from: old, to: new)
+            isSilentFit = new.fit?.isSilent == true && old.awaitsFit
+            provisionalLadders =
+                isSilentFit ? new.ladders.indices.filter { new.inputs(of: new.ladders[$0]).readsFit } : []
+        }
     }
 
     /// Creates an empty engine. `rules` and `limits` come from a rules version. `hashKey`, `emitFrom` and `rebuiltUpTo`

@@ -63,11 +63,7 @@ extension Engine {
         resetDayCache()
         customerCounters.resetRungs()
         guard let clock, table.count > 0 else { return }
-        sweep = Sweep(
-            cursor: 0, clock: clock, oldRules: old.0, oldNames: old.1,
-            introducesFirstFit: new.hasFirstFit(after: old.0), isUndo: isUndo,
-            translation: FieldTranslation(from: old.0, to: new)
-        )
+        sweep = Sweep(from: old.0, names: old.1, to: new, at: clock)
     }
 
     /// The time until which the longest window may be missing orders, or nil if the window is complete. Orders can be
@@ -111,18 +107,15 @@ extension Engine {
         defer { store.close(row, savedBlock) }
         let verdictsToRestore = carryShadowVerdicts(ordinal, sweep)
         translateRungs(row, sweep)
-        let isSilentFit = rules.fit?.isSilent == true && sweep.oldRules.awaitsFit
         // Nobody has received the provisional rungs, so no grace period, margin or hold may keep a customer on one.
-        for ladder in rules.ladders.indices where isSilentFit && rules.inputs(of: rules.ladders[ladder]).readsFit {
-            row.pointee.setRung(ladder, CustomerRow.noRung)
-        }
+        for ladder in sweep.provisionalLadders { row.pointee.setRung(ladder, CustomerRow.noRung) }
         profileMarks?.insert(ordinal)
         customerCounters.addRungs(of: row)
         let entries = store.entries(of: row)
         for index in entries.indices where ![.warning, .downgrade, .paid, .orderState].contains(entries[index].kind) {
             entries[index].setTime(entries[index].time, zone: rules.constants.zone)
         }
-        let mute: Mute = isSilentFit ? .backfill : self.mute(ofDeadline: sweep.clock)
+        let mute: Mute = sweep.isSilentFit ? .backfill : self.mute(ofDeadline: sweep.clock)
         let removedTags = sweep.translation.map { translatePortrait(ordinal, $0, from: sweep.oldRules) } ?? []
         // The memory may hold refusals of a consent that the old rules did not declare.
         let addsConsent = rules.consentFields.contains {

@@ -325,9 +325,7 @@ extension Engine {
                     throw CorruptState(reason: "the previous rules version is needed but is not available")
                 }
                 sweep = Sweep(
-                    cursor: sweepCursor, clock: sweepClock, oldRules: oldRules, oldNames: RuleNames(oldRules),
-                    introducesFirstFit: rules.hasFirstFit(after: oldRules), isUndo: rules.undoesLastEdit(of: oldRules),
-                    translation: FieldTranslation(from: oldRules, to: rules))
+                    from: oldRules, names: RuleNames(oldRules), to: rules, at: sweepClock, cursor: sweepCursor)
             }
         } catch let error as CorruptState { throw error } catch {
             throw CorruptState(reason: "the state header is truncated")
