@@ -109,7 +109,7 @@ enum ImportCommand {
         report(try write(importer, to: file, invocation))
         var (comparison, sent): (ImportComparison?, Int?)
         var isFitMissing = false
-        var livesOnFiles = false
+        var suggestsAnnouncing = false
         if sends || compares {
             guard let configuration else {
                 throw TextFailure(
@@ -130,7 +130,8 @@ enum ImportCommand {
             }
             if sends { sent = try sender.send(importer, to: destination, report: report) }
             isFitMissing = sends && !invocation.printsImportAsJSON && sender.isFitMissing
-            livesOnFiles = sends && !invocation.printsImportAsJSON && sender.livesOnFiles
+            let sendsSilentOrders = sends && !invocation.operands.isEmpty && !invocation.flags.contains("announce")
+            suggestsAnnouncing = sendsSilentOrders && !invocation.printsImportAsJSON && sender.livesOnFiles
         }
         if invocation.printsImportAsJSON {
             return ImportJSON.print(imported, report: text) { json in
@@ -140,8 +141,7 @@ enum ImportCommand {
         }
         let next = ImportNextStep(invocation, imported.options)
         if sends, let configuration {
-            let hasOrderFiles = !invocation.operands.isEmpty
-            if hasOrderFiles && livesOnFiles && !invocation.flags.contains("announce") {
+            if suggestsAnnouncing {
                 report("Without live orders, tiers and warnings stand still at the end of the files\n")
                 report("Add --announce for later files, so that they raise warnings and start playbooks\n")
             }
