@@ -84,10 +84,11 @@ extension RecordMapper {
         }
         guard let address else { return nil }
         if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
-        if isGuest(address, in: id, rule, router) {
+        let isBrowserFree = isFree(id, for: address, router)
+        if isGuest(address, in: id, isFree: isBrowserFree, rule, router) {
             return Caller(
                 kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address,
-                takesBrowser: rule.kind != .refund && router.erased[id] == nil && isFree(id, for: address, router),
+                takesBrowser: rule.kind != .refund && router.erased[id] == nil && isBrowserFree,
                 isKnownByCheckout: inTraits != address)
         }
         if rule.kind == .refund { return nil }
@@ -116,8 +117,9 @@ extension RecordMapper {
         return !known.isEmpty && !addresses.contains { known.contains(Digest(of: $0).salted(with: browser)) }
     }
 
-    private func isGuest(_ address: [UInt8], in browser: [UInt8], _ rule: MappingRule, _ router: CustomerRouter) -> Bool
-    {
+    private func isGuest(
+        _ address: [UInt8], in browser: [UInt8], isFree: Bool, _ rule: MappingRule, _ router: CustomerRouter
+    ) -> Bool {
         if router.wasGuest(address, in: browser) { return true }
         // Any other order from before an erasure may be the erased person's, and must not return under their address.
         if let erasure = router.erased[browser], let time = try? fields.time(rule, .occurredAt),
@@ -125,7 +127,7 @@ extension RecordMapper {
         {
             return false
         }
-        if isFree(browser, for: address, router) { return isKnown(address, router) }
+        if isFree { return isKnown(address, router) }
         return addressesOfHolder(of: browser, router)?.contains(Digest(of: address).salted(with: browser)) == false
     }
 
