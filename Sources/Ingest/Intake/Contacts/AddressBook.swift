@@ -47,23 +47,22 @@ package struct AddressBook: Sendable {
     subscript(id: [UInt8]) -> Entry? {
         get { entries[id] }
         set {
-            for address in entries[id]?.addresses ?? [] {
-                users[address]?.remove(id)
-                if users[address]?.isEmpty == true { users[address] = nil }
-            }
-            for login in entries[id]?.claims ?? [] {
-                accountsByLogin[login]?.remove(id)
-                if accountsByLogin[login]?.isEmpty == true { accountsByLogin[login] = nil }
-            }
-            if let buyer = entries[id]?.paysFor {
-                payersByBuyer[buyer]?.remove(id)
-                if payersByBuyer[buyer]?.isEmpty == true { payersByBuyer[buyer] = nil }
+            if let old = entries[id] {
+                for address in old.addresses { Self.remove(id, from: &users[address]) }
+                for login in old.claims { Self.remove(id, from: &accountsByLogin[login]) }
+                if let buyer = old.paysFor { Self.remove(id, from: &payersByBuyer[buyer]) }
             }
             entries[id] = newValue
             if let buyer = newValue?.paysFor { payersByBuyer[buyer, default: []].insert(id) }
             for login in newValue?.claims ?? [] { accountsByLogin[login, default: []].insert(id) }
             for address in newValue?.addresses ?? [] { users[address, default: []].insert(id) }
         }
+    }
+
+    /// Drops an index's key together with its last id.
+    private static func remove(_ id: [UInt8], from ids: inout Set<[UInt8]>?) {
+        ids?.remove(id)
+        if ids?.isEmpty == true { ids = nil }
     }
 
     func accounts(with login: Digest) -> Set<[UInt8]> { accountsByLogin[login] ?? [] }
