@@ -74,16 +74,6 @@ package struct FitAdoption {
     }
 }
 
-extension TrustedClock {
-    /// Returns a `progress` callback that ends a read after this time. A read would wait for open transactions for ever.
-    package func readLimit(_ milliseconds: Int64) -> () throws(TransportFailure) -> Void {
-        let deadline = elapsed() + milliseconds
-        return { () throws(TransportFailure) in
-            if self.elapsed() > deadline { throw .retriable("the daemon still has an open transaction") }
-        }
-    }
-}
-
 extension TopicReader {
     /// Returns true if the rules that each shard uses meet the condition.
     package func allShards(

@@ -60,12 +60,9 @@ struct HangingTransactions<Writer: TransactionWriter> {
     func requireReadableState(in partitions: [TopicPartition]) throws(TransportFailure) {
         for partition in partitions where stateTopics.contains(partition.topic) {
             let end = try reader.range(of: partition).end
-            let deadline = clock.elapsed() + Self.timeoutMilliseconds
-            func pauseUntilDeadline() throws(TransportFailure) {
-                try pause()
-                if clock.elapsed() > deadline { throw .retriable("timed out reading the end of \(partition)") }
-            }
-            try reader.read(partition, from: end - 1, end: end, progress: pauseUntilDeadline) { _ in }
+            let progress = clock.readLimit(
+                Self.timeoutMilliseconds, reason: "timed out reading the end of \(partition)", pause: pause)
+            try reader.read(partition, from: end - 1, end: end, progress: progress) { _ in }
         }
     }
 
