@@ -74,6 +74,18 @@ def test_an_import_counts_the_events_of_its_fit(shop: Shop) -> None:
     expect_words(output, "causes about 20 events")
 
 
+def test_a_topic_that_the_command_cannot_see_may_have_events(shop: Shop) -> None:
+    till = open_shop(shop)
+    buy(till, "new", 1)
+    # Kafka does not list a topic without an ACL. Other names, which the daemon does not load, have the same effect.
+    shop.configure(outputs={"topics": {key: f"hidden.{key}" for key in ("tier", "lifecycle", "events")}})
+    output = shop.rfmd("fit --apply")
+    shop.configure(outputs={})
+    expect_words(output, "may cause events")
+    await_fitted_tiers(shop)
+    expect(tier_changes(till), [*TOP, "new"])
+
+
 def test_a_restore_does_not_hide_the_earlier_events(shop: Shop) -> None:
     till = open_shop(shop)
     buy(till, "new", 1)

@@ -19,9 +19,14 @@ package enum FirstFit {
         clock: TrustedClock = TrustedClock(), report: (String) -> Void
     ) -> Fit {
         var prepared = fit
-        prepared.isSilent = isSilent(configuration, client, clock)
+        // Kafka lists only the topics for which this user has an ACL.
+        let visible = (try? client.topics()) ?? [:]
+        prepared.isSilent = isSilent(configuration, client, visible, clock)
         if prepared.isSilent {
             report("This first fit causes no events, because the shop has announced nothing yet.\n")
+        } else if !configuration.sources.isEmpty && visible[configuration.outputs.events] == nil {
+            // An import needs no ACL for this topic, but loading the state would wait for its records.
+            report("This first fit may cause events. Counting them needs Read on '\(configuration.outputs.events)'.\n")
         } else if let count = runner.eventCount(under: configuration.version.with(fit)) {
             report("This first fit causes about \(count.counted("event")).\n")
         }
@@ -30,26 +35,30 @@ package enum FirstFit {
 
     /// Returns true if the running rules wait for a fit, and the shop has announced nothing. Returns false if it cannot
     /// tell, for example without the ACLs, because a subscriber that misses a change keeps a wrong tier.
-    private static func isSilent(_ configuration: Configuration, _ client: any Brokers, _ clock: TrustedClock) -> Bool {
+    private static func isSilent(
+        _ configuration: Configuration, _ client: any Brokers, _ visible: [String: Int32], _ clock: TrustedClock
+    ) -> Bool {
         guard !configuration.hasMarketingDestination, let reader = try? client.reader() else { return false }
         defer { reader.close() }
         let progress = clock.readLimit(timeoutMilliseconds)
         do throws(TransportFailure) {
-            if try mayHaveAnnounced(configuration, client, reader, progress: progress) { return false }
-            return try reader.allShards(of: client, configuration.outputs, progress: progress) {
-                (try? $0.ruleset())?.awaitsFit == true
+            if try mayHaveAnnounced(configuration, client, visible, reader, progress: progress) { return false }
+            return try reader.allShards(of: client, configuration.outputs, progress: progress) { running in
+                // The daemon has created these topics, so one that is not listed is hidden, and may have events.
+                let topics = configuration.outputs.eventTopics(
+                    ladders: running.ladders, using: running.optionalOutputs.intersection([.tags, .actions]))
+                return topics.allSatisfy { visible[$0] != nil } && (try? running.ruleset())?.awaitsFit == true
             }
         } catch { return false }
     }
 
     private static func mayHaveAnnounced(
-        _ configuration: Configuration, _ client: any Brokers, _ reader: any TopicReader,
+        _ configuration: Configuration, _ client: any Brokers, _ visible: [String: Int32], _ reader: any TopicReader,
         progress: () throws(TransportFailure) -> Void
     ) throws(TransportFailure) -> Bool {
         let outputs = configuration.outputs
         let topics = outputs.eventTopics(ladders: configuration.version.ladders, using: [.tags, .actions])
-        let existing = try client.topics()
-        for partition in topics.flatMap({ existing.partitions(of: $0) }) {
+        for partition in topics.flatMap({ visible.partitions(of: $0) }) {
             // The end offset also counts the events that have expired.
             if try reader.range(of: partition).end > 0 { return true }
         }
