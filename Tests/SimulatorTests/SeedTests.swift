@@ -139,6 +139,13 @@ import Testing
     }
     #endif
 
+    @Test func aTraceShowsTheRecordsAndDoesNotChangeTheRun() {
+        var lines: [String] = []
+        let traced = Simulation.run(1) { lines.append($0) }
+        #expect(lines.contains { $0.contains(" log: rfm.journal[0]@0 timestamp=") })
+        #expect(traced.digest == outcome(of: 1).digest)
+    }
+
     @Test func documentationListsEveryWaiver() throws {
         let page = try Repository.text("docs/development/simulation.md")
         let documented = page.matches(of: /(?m)^\| `(\w+)` \|.*\| \d+ % \|$/).map { String($0.1) }

@@ -430,8 +430,7 @@ final class FaultInjector {
         areStartsBlocked = false
         // In runs with erasure, leave the intake's events topic alone. The intake may write a no-op filler record to it
         // at any time, and only the workers may trim it.
-        for (partition, log) in world.cluster.logs
-        where options.topics.contains(partition.topic) && !options.hasIdentity && !hasFailedToStop {
+        for log in options.topics.flatMap(world.cluster.logs(of:)) where !options.hasIdentity && !hasFailedToStop {
             log.delete(before: log.lastStableOffset)
         }
         for partition in world.sourcePartitions {

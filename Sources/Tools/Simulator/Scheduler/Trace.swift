@@ -1,4 +1,4 @@
-// The ordered log of everything that happens in a simulated run. It is always hashed, and is printed on request.
+// The ordered log of everything that happens in a simulated run. It is hashed, and is printed on request with more detail.
 import Model
 
 /// The trace of one run. Two runs are identical if their trace digests are equal.
@@ -20,7 +20,12 @@ final class Trace {
         buffer.append(text: line)
         // Hash in blocks, because one digest of many lines is cheaper than one digest per line.
         if buffer.count > 4_096 { updateDigest() }
-        printTraceLine?("\(Trace.rightAligned(timestamp - origin)) \(line)")
+        show(timestamp, line)
+    }
+
+    /// Prints a line without hashing it. A run that prints no trace never builds the text.
+    func show(_ timestamp: Int64, _ text: @autoclosure () -> String) {
+        printTraceLine?("\(Trace.rightAligned(timestamp - origin)) \(text())")
     }
 
     func updateDigest() {

@@ -1,4 +1,5 @@
 // A partition log on a simulated broker: records, transaction markers and the last stable offset.
+import Codec
 import Model
 import Worker
 
@@ -27,6 +28,33 @@ struct LogEntry {
     }
 
     var isVisible: Bool { !isMarker && outcome == .committed }
+
+    /// The record as one line of a trace.
+    var traceText: String {
+        var words = ["timestamp=\(timestamp)", "producer=\(producer)", "key=\(Self.text(key.map { Array($0) }))"]
+        for header in headers { words.append("\(header.name)=\(Self.text(header.value))") }
+        if let control = ControlRecord(value) {
+            words.append("control=\(control.kind) merge=\(control.merge) survivor=\(Self.text(control.survivor))")
+            if let time = control.time { words.append("time=\(time)") }
+        } else {
+            words.append("value=\(Self.text(value.map { Array($0) }))")
+        }
+        return words.joined(separator: " ")
+    }
+
+    /// Escapes all but printable ASCII, so that `grep` finds an id in a binary record too.
+    private static func text(_ bytes: [UInt8]?) -> String {
+        guard let bytes else { return "null" }
+        var text = ""
+        for byte in bytes {
+            if byte >= 32 && byte < 127 {
+                text.unicodeScalars.append(Unicode.Scalar(byte))
+            } else {
+                text += (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16)
+            }
+        }
+        return text
+    }
 }
 
 /// The log of one partition. It keeps every record for the post-run checks. Records deleted by retention lie below
@@ -46,8 +74,17 @@ final class PartitionLog {
     private(set) var lastStableOffset: Int64 = 0
     /// Called when `lastStableOffset` advances.
     var onStableOffsetAdvanced: () -> Void = {}
+    private weak var scheduler: Scheduler?
 
-    init(_ partition: TopicPartition) { self.partition = partition }
+    init(_ partition: TopicPartition, _ scheduler: Scheduler) {
+        self.partition = partition
+        self.scheduler = scheduler
+    }
+
+    private func show(at offset: Int64, _ text: @autoclosure () -> String) {
+        guard let scheduler else { return }
+        scheduler.trace.show(scheduler.now, "log: \(partition)@\(offset) \(text())")
+    }
 
     /// The high watermark.
     var end: Int64 { Int64(entries.count) }
@@ -61,6 +98,7 @@ final class PartitionLog {
             entry.outcome = .open
             if openTransactions[producer] == nil { openTransactions[producer] = end }
         }
+        show(at: end, entry.traceText)
         entries.append(entry)
         updateLastStableOffset()
         return end - 1
@@ -77,6 +115,7 @@ final class PartitionLog {
         marker.isMarker = true
         marker.producer = producer
         marker.outcome = outcome
+        show(at: end, "producer=\(producer) \(outcome)")
         entries.append(marker)
         updateLastStableOffset()
     }
@@ -104,6 +143,7 @@ final class PartitionLog {
     func delete(before offset: Int64) {
         start = max(start, min(offset, end))
         startOffsets.insert(start)
+        show(at: start, "is the log start offset")
     }
 
     /// Returns the committed records from `offset` up to `limit`, including those that retention has deleted.

@@ -45,7 +45,7 @@ final class SimulatedCluster {
     }
 
     func create(_ partition: TopicPartition) {
-        logs[partition] = PartitionLog(partition)
+        logs[partition] = PartitionLog(partition, scheduler)
         topics[partition.topic] = partition.partition + 1
     }
 
