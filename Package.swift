@@ -413,7 +413,7 @@ let package = Package(
             "SimulatorTests",
             [
                 "Simulator", "rfmd-simulate", "Model", "Rules", "Engine", "Codec", "Worker", "SnapshotStore",
-                "PortContract", "TestSupport", "Intake", "Threads",
+                "PortContract", "TestSupport", "Intake", "Threads", "Backup",
             ]),
         tests(
             "BrokerTests",

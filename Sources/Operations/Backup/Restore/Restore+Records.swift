@@ -95,6 +95,7 @@ extension Restore {
             if written.insert(record.digest).inserted { try add(record) }
         }
         try settle(topics.events, writer)
+        try checkGap()
         try ports.deleteRecords(before: Array(zip(cluster.partitions(of: topics.events), kept)))
         return kept
     }
@@ -104,10 +105,6 @@ extension Restore {
         let (name, first) = (topics.requests, try cluster.offsets(in: topics.requests, at: .min))
         if options.isRecount { return first }
         let start = try sameOffsets(name).map { zip($0, first).map(max) } ?? cluster.offsets(in: name, at: backup.time)
-        // Retention may have deleted requests since the plan was made. The next plan reports them.
-        try require(
-            plan.mayLackRequests || sameOffsets(name) ?? start == start,
-            "'\(name)' lost requests during the restore: run the restore again")
         var present: Set<Digest> = []
         /// Tells requests apart. The control records around two imports are equal if their files end at the same time,
         /// so the time at which they were written counts too.

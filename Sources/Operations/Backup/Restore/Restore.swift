@@ -157,6 +157,18 @@ package final class Restore {
             "records would be lost: use a newer backup, or --accept-loss to continue without them")
     }
 
+    /// Stops if records that the plan counts on have been deleted since, so that the next plan can report the loss.
+    /// `trimmed` names the topics in which the restore itself has deleted records.
+    func checkGap(except trimmed: [String] = []) throws {
+        let expired = try plan.gapWatch.expiredTopics(except: plan.recreatedTopics + trimmed)
+        // Once the marker is set, the next plan takes a deletion in `rfm.events` for this run's own, and is silent.
+        let advice =
+            expired.contains(topics.events) ? ", and then repeat any 'rfmd import --send' since \(backup.timeText)" : ""
+        try require(
+            expired.isEmpty,
+            "\(expired.joined(separator: ", ")) lost records during the restore: run the restore again\(advice)")
+    }
+
     /// Carries out the plan. `beforeFinish` runs just before the daemon is let in.
     package func run(_ ports: any RestorePorts, beforeFinish: () throws -> Void = {}) throws {
         try checkLosses()
@@ -173,6 +185,8 @@ package final class Restore {
         if origin.id != cluster.id { try origin.awaitTransactions(in: backup.outputs.keys.sorted()) }
         let stored = try readLastingRecords()
         let owners = try keepImportedOwners(ports)
+        // The plan may have waited long for its confirmation, and the state is still untouched.
+        try checkGap()
 
         // The marker must be set before any topic is deleted, unless the topic for the marker has to be created first.
         let canMark = try !cluster.partitions(of: topics.versions).isEmpty
@@ -309,6 +323,8 @@ package final class Restore {
         if !erased.isEmpty { builder.isErased = isErased }
         if !ledger.isEmpty { builder.contacts = ledger }
         if let published { builder.prepare = try catchUp(with: published, spool, now: now) }
+        // The whole gap has been read by now.
+        try checkGap(except: [topics.events])
         let reader = try open()
         while let section = try reader.next() {
             if case .shard(let shard) = section { try builder.add(shard, reader.engine(of: shard)) }

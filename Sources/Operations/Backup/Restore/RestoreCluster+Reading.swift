@@ -50,6 +50,8 @@ extension RestoreCluster {
         try patiently(reader.range(of: partition))
     }
 
+    package func logStart(of partition: TopicPartition) throws -> Int64 { try range(of: partition).first }
+
     /// Returns the first record in `from..<end` that satisfies `matches`.
     func first(
         in partition: TopicPartition, from: Int64 = 0, end: Int64 = .max,
@@ -134,11 +136,14 @@ extension RestoreCluster {
         try zip(partitions(of: topic), offsets).filter { try range(of: $0).first > $1 }.map(\.0)
     }
 
-    /// Returns the partitions that may have deleted records from after `time`: those that have deleted some, and keep
-    /// none from before it. It looks for a record, because compaction and transactions leave offsets without one.
-    func expired(in topic: String, since time: Int64) throws -> [TopicPartition] {
-        try zip(partitions(of: topic), offsets(in: topic, at: time))
-            .filter { try range(of: $0).first > 0 && first(in: $0, end: $1) == nil }.map(\.0)
+    /// Returns the offsets at `time`, and the partitions that may have deleted later records: those that have deleted
+    /// some, and keep none from before it. It looks for a record, because compaction and transactions leave offsets
+    /// without one.
+    func gap(in topic: String, since time: Int64) throws -> (starts: [Int64], expired: [TopicPartition]) {
+        let all = try partitions(of: topic)
+        let starts = try offsets(in: topic, at: time)
+        let expired = try zip(all, starts).filter { try range(of: $0).first > 0 && first(in: $0, end: $1) == nil }
+        return (starts, expired.map(\.0))
     }
 
     /// Waits until everything that was committed can be read. The brokers abort a killed daemon's transactions once

@@ -33,8 +33,8 @@ package struct RestorePlan {
     package private(set) var losses: [String] = []
     /// Records that may be missing.
     package private(set) var doubts: [String] = []
-    /// True if the doubts say that requests may be missing.
-    private(set) var mayLackRequests = false
+    /// The topics that the restore reads, and of which the plan reports nothing missing.
+    let gapWatch = GapWatch()
     package var mayLackInputs: Bool { !(losses + doubts).isEmpty }
     /// What is left behind without affecting the state.
     package private(set) var notes: [String] = []
@@ -149,8 +149,8 @@ package struct RestorePlan {
         func lacksGap(_ topic: String, continuedIn name: String) throws -> Bool {
             // After an earlier restore from this backup, the gap continues in the restored topic.
             let isContinued = origin.id != cluster.id || name != topic
-            return try originOffsets[topic].map { try origin.expired(in: topic, from: $0) } != []
-                || isContinued && !cluster.expired(in: name, since: backup.time).isEmpty
+            return try originOffsets[topic].map { try gapWatch.findsGap(in: topic, from: $0, on: origin) } != true
+                || isContinued && !gapWatch.findsGap(in: name, since: backup.time, on: cluster)
         }
         unreadable = try backup.outputs.keys.sorted().filter {
             try !ignored.contains($0) && lacksGap($0, continuedIn: $0)
@@ -162,7 +162,6 @@ package struct RestorePlan {
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
             try lacksGap(requests, continuedIn: options.topics.requests)
         else { return }
-        mayLackRequests = true
         doubts.append("requests since \(backup.timeText): repeat any 'rfmd merge', 'erase' or 'import --send'")
     }
 
@@ -170,7 +169,8 @@ package struct RestorePlan {
     /// no position in them, so only an event from before it shows that none is missing.
     private mutating func checkAddedOutputs(_ topics: OutputTopics, in cluster: any RestoreCluster) throws {
         for (key, topic) in topics.eventOutputs(ladders: options.ladders, using: options.optionalOutputs) {
-            guard backup.outputs[topic] == nil, try !cluster.expired(in: topic, since: backup.time).isEmpty else {
+            guard backup.outputs[topic] == nil, try !gapWatch.findsGap(in: topic, since: backup.time, on: cluster)
+            else {
                 continue
             }
             unreadableAdditions.insert(key)
@@ -211,12 +211,15 @@ package struct RestorePlan {
             try !cluster.partitions(of: options.topics.versions).isEmpty
                 && RestoreMarker.problem(group: options.group, in: options.topics.versions, cluster.reader) != nil
         }
-        if try !origin.expired(in: events, from: from).isEmpty && !isInterrupted(on: origin) { return true }
+        if try !gapWatch.findsGap(in: events, from: from, on: origin) && !isInterrupted(on: origin) { return true }
         // After an earlier move, the gap continues in the restored cluster.
         guard origin.id != cluster.id, try !cluster.partitions(of: options.topics.deadLetters).isEmpty else {
             return false
         }
-        return try cluster.offsets(in: options.topics.events, at: .min).max() != 0 && !isInterrupted(on: cluster)
+        let starts = try cluster.offsets(in: options.topics.events, at: .min)
+        if starts.max() != 0 { return try !isInterrupted(on: cluster) }
+        gapWatch.watch(options.topics.events, from: starts, on: cluster)
+        return false
     }
 
     private static let overlap = ". Orders read twice count once, but clicks may count twice"
@@ -232,7 +235,7 @@ package struct RestorePlan {
     private mutating func move(_ topic: String, from start: [Int64], in origin: any RestoreCluster) throws {
         movedInputs.append(topic)
         renumbered.insert(topic)
-        if try !origin.expired(in: topic, from: start).isEmpty {
+        if try !gapWatch.findsGap(in: topic, from: start, on: origin) {
             losses.append("\(topic): the former topic has deleted records that the backup lacks")
         }
         let positions = backup.sources[topic] ?? []
@@ -303,7 +306,7 @@ package struct RestorePlan {
             return doubts.append("\(topic): --from skips any record between \(CivilTime.text(since)) and \(place)")
         }
         let expired = try same.map { try cluster.expired(in: topic, from: $0) }
-        try noteLoss(in: expired ?? cluster.expired(in: topic, since: since), since: since)
+        try noteLoss(in: expired ?? cluster.gap(in: topic, since: since).expired, since: since)
         if (backup.sources[topic] == nil ? replaced.map(\.key) : [topic]).contains(where: { originOffsets[$0] == nil })
         {
             let time = CivilTime.text(since)

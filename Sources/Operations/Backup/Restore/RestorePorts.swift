@@ -58,6 +58,8 @@ package protocol RestoreCluster {
     func headers(of record: RawRecord) -> [RecordHeader]
     /// Returns the offset of the first record with this timestamp or a later one, if there is any.
     func offset(in partition: TopicPartition, at time: Int64) throws(TransportFailure) -> Int64?
+    /// Returns the log start offset. By default, it comes from `reader`.
+    func logStart(of partition: TopicPartition) throws -> Int64
 }
 
 /// The changes that a restore makes. Each can be repeated.

@@ -151,6 +151,9 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         return try process.request("offset") { log.committed(from: log.start).first { $1.timestamp >= time }?.offset }
     }
 
+    /// Responds at once. A simulated request would draw random numbers, and so change the run of every regression seed.
+    func logStart(of partition: TopicPartition) -> Int64 { cluster.log(partition).start }
+
     func sink(_ name: String) throws -> any TransactionSink {
         let sink = SimulatedSink(world, process, id: "\(World.group)/\(name)")
         try sink.initialize { false }
