@@ -138,7 +138,7 @@ let package = Package(
             ], assets: ["openapi.json"]),
 
         // Config: reads the configuration file, and compiles it.
-        library("Config/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Presets"]),
+        library("Config/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Mappings", "Presets"]),
         library(
             "Config/Config",
             [

@@ -7,6 +7,7 @@ import Testing
 @Suite struct AssetsTests {
     @Test(arguments: [
         ("Sources", "Page"), ("Sources/Config/Settings", "Formats"), ("Sources/Config/Settings", "Presets"),
+        ("Sources/Config/Settings", "Mappings"),
     ])
     func everyFileIsEmbeddedUnchanged(target: String, folder: String) throws {
         let directory = Repository.root.appending(path: "\(target)/\(folder)")

@@ -22,6 +22,7 @@ import Testing
         let terminal = Prompt(readLine: { lines.popFirst() }, write: { screen += $0 })
         var invocation = Invocation(command: "explore")
         invocation.values = given
+        invocation.repeated = given.mapValues { [$0] }
         let imported = try? ImportedFiles.read([file], unread: [], invocation, nil, isNewShop: true, asking: terminal)
         #expect(lines.isEmpty, "\(screen)")
         return (imported.map { ImportedFiles.commandLine($0.options) }, screen)
@@ -47,6 +48,33 @@ import Testing
         #expect(
             result.options == "--currency EUR --grants 'Newsletter=B' --refusals 'Newsletter=A,Newsletter=C'",
             "\(result.screen)")
+    }
+
+    @Test func theMeaningIsCorrectedConfirmedAndSaved() throws {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let path = try folder.write("", to: "shop.mapping")
+        let table = "order no,date,customer,total,status\n1,2025-09-14,ann,30.00,paid\n2,2025-09-15,bo,9.00,pending\n"
+        #expect(try interview(table, [], given: ["currency": "EUR"]).options == nil)
+        let first = try interview(
+            table, ["status", "pending", "sale", ""], given: ["currency": "EUR", "save-mapping": path])
+        #expect(first.options == "--currency EUR --meaning 'status=pending=sale'", "\(first.screen)")
+        #expect(first.screen.contains("nothing   pending: 1 row, EUR 9.00") && first.screen.contains("for EUR 39.00"))
+        let second = try interview(table, [], given: ["mapping": path])
+        #expect(second.options != nil && second.screen.isEmpty, "\(second.screen)")
+    }
+
+    @Test(arguments: [
+        ("tally-day-book", "Date,Particulars,Vch Type,Vch No.,Debit Amount", "Sales", "Credit Note"),
+        ("tally-sales-register", "Date,Particulars,Voucher Type,Voucher No.,Gross Total", "Sales", "Credit Note"),
+        ("quickbooks-desktop", "Date,Name,Type,Num,Amount", "Sales Receipt", "Credit Memo"),
+        ("quickbooks-online", "Transaction date,Customer full name,Transaction type,Num,Amount", "Invoice", "Refund"),
+    ])
+    func aShippedMappingReadsItsReport(name: String, header: String, sale: String, refund: String) throws {
+        let rows = "2025-09-14,ann,\(sale),1,30.00\n2025-09-15,bo,\(sale),2,9.00\n2025-09-16,bo,\(refund),3,4.00\n"
+        let result = try interview("\(header)\n\(rows)", ["yes"], given: ["currency": "EUR", "mapping": name])
+        #expect(result.screen.contains("2 orders of 2 customers, for EUR 39.00"), "\(result.screen)")
+        #expect(result.screen.contains("refund    \(refund): 1 row, EUR -4.00"), "\(result.screen)")
     }
 
     @Test func aWrongAnswerIsExplainedAndAskedAgain() throws {

@@ -355,3 +355,37 @@ def test_an_upload_that_broke_off_is_completed_by_repeating_it(shop: Shop) -> No
     mei.upload(files)
     await_totals(shop, {f"customer-{n}": (each, each * 100) for n in range(customers)})
     expect([entry["state"] for entry in mei.call("GET", "")["latest"]], ["sent", "failed"])
+
+
+def test_a_day_books_meaning_is_remembered_and_travels_as_a_mapping(shop: Shop) -> None:
+    start_with_uploads(shop)
+    mei = Uploader(shop)
+    book = (
+        "Date,Particulars,Vch Type,Vch No.,Debit Amount,Credit Amount\n2026-03-02,ann,Sales,1,30.00,\n"
+        "2026-03-03,mill,Payment,1,700.00,\n2026-03-04,bo,Counter,C1,20.00,\n2026-03-05,bo,Credit Note,1,,5.00\n")
+    revenue = ["50.00", "5.00"]
+
+    def figures(upload: dict) -> list:
+        return [upload["known_layout"], *map(upload["result"]["revenue"][0].get, ["amount", "refunded"])]
+
+    upload = mei.read(mei.store({"book.csv": book}))
+    expect(upload["result"].get("suggested_mapping"), "tally-day-book")
+    upload = mei.read(upload, ["mapping=tally-day-book"])
+    (question,) = upload["result"]["questions"]
+    expect(question["example"], "Counter")
+    upload = mei.read(upload, upload["answers"] + question["choices"][0]["answers"])
+    expect(figures(upload), [False, *revenue])
+    values = upload["result"]["meaning"][0]["columns"][0]["values"]
+    expect([value["meaning"] for value in values], ["sale", "refund", "nothing", "sale"])
+    mapping = upload["result"]["mapping"]
+    mei.send(upload)
+
+    upload = mei.read(mei.store({"next.csv": book}))
+    expect(figures(upload), [True, *revenue])
+    mei.cancel(upload)
+    edited = mapping.replace("Credit Note=refund", "Credit Note=nothing").replace("\n", "\r\n")
+    upload = mei.read(mei.store({"next.csv": book, "book.mapping": edited}))
+    expect(figures(upload), [True, "50.00", "0.00"])
+    mei.cancel(upload)
+    upload = mei.read(mei.store({"next.csv": book, "book.mapping": "# Ours\nammount=Total\n"}))
+    expect_words(upload["problem"]["detail"], "book.mapping, line 2")

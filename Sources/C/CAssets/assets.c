@@ -284,6 +284,18 @@ static const rfmd_asset assets[] = {
     {"Formats/youzan.yaml", (const unsigned char[]){
 #embed "../../Config/Settings/Formats/youzan.yaml"
     , 0}},
+    {"Mappings/quickbooks-desktop.mapping", (const unsigned char[]){
+#embed "../../Config/Settings/Mappings/quickbooks-desktop.mapping"
+    , 0}},
+    {"Mappings/quickbooks-online.mapping", (const unsigned char[]){
+#embed "../../Config/Settings/Mappings/quickbooks-online.mapping"
+    , 0}},
+    {"Mappings/tally-day-book.mapping", (const unsigned char[]){
+#embed "../../Config/Settings/Mappings/tally-day-book.mapping"
+    , 0}},
+    {"Mappings/tally-sales-register.mapping", (const unsigned char[]){
+#embed "../../Config/Settings/Mappings/tally-sales-register.mapping"
+    , 0}},
     {"Presets/activity.yaml", (const unsigned char[]){
 #embed "../../Config/Settings/Presets/activity.yaml"
     , 0}},

@@ -40,10 +40,14 @@ package enum OptionTable {
         Option(
             "table", "NAME=ROLE",
             help: "what a file or a sheet contains: orders, refunds, payments, none, or a role that a question offers"),
-        Option("order", "COLUMN", help: "the order id column, or 'none' if each row is a separate order"),
+        Option(
+            "order", "COLUMN",
+            help:
+                "the order id column, 'none' if each row is an order, or 'customer-day' for a customer's rows of one day"
+        ),
         Option("buyer", "COLUMN", help: "the column that identifies the customer"),
         Option("time", "COLUMN", help: "the column with the order date and time"),
-        Option("amount", "COLUMN", help: "the column with the amount paid"),
+        Option("amount", "COLUMN", help: "the column with the amount paid, or a sum such as 'Net + Tax - Discount'"),
         Option("quantity", "COLUMN", help: "the quantity column if the amount is a unit price, or 'none'"),
         Option("currency-column", "COLUMN", help: "the column with the currency of the amounts, or 'none'"),
         Option("refunded", "COLUMN", help: "the column with the refunded amount, or 'none'"),
@@ -75,6 +79,11 @@ package enum OptionTable {
             help:
                 "comma-separated order statuses that do not count as sales; use it for statuses that rfmd does not recognise"
         ),
+        Option(
+            "meaning", "RULE",
+            help: "what a value makes of its rows: COLUMN=VALUE=sale, refund, refunded or nothing; may be repeated"),
+        Option("mapping", "FILE", help: "a file of saved answers, or a built-in one such as tally-day-book"),
+        Option("save-mapping", "FILE", help: "save the answers in this file, whose name must end in .mapping"),
     ]
 
     package static let commands: [CommandSpec] = [

@@ -3,9 +3,10 @@
 import Assets
 import Model
 
-/// A folder of embedded YAML files. Each file starts with a one-line summary comment.
+/// A folder of embedded files. Each file starts with a one-line summary comment.
 package protocol EmbeddedFiles {
     static var folder: String { get }
+    static var suffix: String { get }
     /// Maps aliases to file names.
     static var aliases: [String: String] { get }
 }
@@ -30,6 +31,16 @@ package enum PresetFiles: EmbeddedFiles {
     package static let defaultName = "four-tier"
 }
 
+/// The answers with which `rfmd import` reads the reports of accounting programs.
+package enum ImportMappings: EmbeddedFiles {
+    package static let folder = "Mappings"
+    package static let suffix = ".mapping"
+    package static let aliases: [String: String] = [:]
+
+    /// Returns whether one of a user's files is such a mapping, and not an export.
+    package static func isMapping(_ path: String) -> Bool { path.lowercased().hasSuffix(suffix) }
+}
+
 /// The JSON Schema of the configuration file, for editors.
 package enum ConfigurationSchema {
     package static let fileName = "rfmd.schema.json"
@@ -41,9 +52,9 @@ package enum ExampleConfiguration {
     package static var text: String { String(decoding: Assets.file("rfmd.yaml") ?? [], as: UTF8.self) }
 }
 
-private let suffix = ".yaml"
-
 extension EmbeddedFiles {
+    package static var suffix: String { ".yaml" }
+
     /// All names, in alphabetical order.
     package static var names: [String] {
         (Assets.names(in: folder).map { String($0.dropLast(suffix.count)) } + aliases.keys).sorted()

@@ -50,6 +50,12 @@ package struct ImportChoices: Sendable {
     package var nonSaleStatuses: [String] = []
     /// What the user says that the values of consent columns mean, by `consentKey`.
     private(set) var consentValues: [String: ConsentMeaning] = [:]
+    /// What the user says that values mean for their rows, by `subject(ofMeaning:)`.
+    var meanings: [String: RowMeaning] = [:]
+
+    /// The value of `--order` that makes one order of a customer's rows of one day.
+    static let customerDay = "customer-day"
+    var groupsByDay: Bool { columns[.order] == Self.customerDay }
 
     package init() {}
 
@@ -63,12 +69,30 @@ package struct ImportChoices: Sendable {
         }
     }
 
-    static func consentKey(_ entry: String) -> String { entry.lowercased().filter { !$0.isWhitespace && $0 != "," } }
+    static func consentKey(_ entry: String) -> String { key(entry).filter { $0 != "," } }
 
     /// Returns the column that the user chose for `role`, or nil if no column was chosen or this table lacks it.
     func column(_ role: Role, in table: Table) -> Int? {
         guard let requested = columns[role], !isDeclaredAbsent(role) else { return nil }
+        if role == .amount, let sum = sum(in: table) { return sum.columns[0] }
         return table.column(named: requested) ?? (role == .buyer ? fullNameColumns(in: table)?.given : nil)
+    }
+
+    /// Returns the columns of an option such as `--amount 'Net + Tax - Discount'`. A name may contain these signs too, so
+    /// the longest one wins.
+    func sum(in table: Table) -> Columns.Amount? {
+        guard let requested = columns[.amount], requested.contains(where: { "+-".contains($0) }) else { return nil }
+        let names = table.columns.map { Self.key($0.text) }
+        var (rest, plus, minus) = (Substring("+" + Self.key(requested)), [Int](), [Int]())
+        while let sign = rest.popFirst() {
+            let matches = names.indices.filter { !names[$0].isEmpty && rest.hasPrefix(names[$0]) }
+            guard "+-".contains(sign), let column = matches.max(by: { names[$0].count < names[$1].count }) else {
+                return nil
+            }
+            if sign == "+" { plus.append(column) } else { minus.append(column) }
+            rest = rest.dropFirst(names[column].count)
+        }
+        return plus.count + minus.count > 1 ? .parts(plus: plus, minus: minus) : nil
     }
 
     /// Returns the two columns of an option such as `--buyer 'First name+Last name'`.
@@ -81,8 +105,10 @@ package struct ImportChoices: Sendable {
         return (given, family)
     }
 
-    /// Returns whether the user passed `none` for this role.
-    func isDeclaredAbsent(_ role: Role) -> Bool { role.isOptional && columns[role]?.lowercased() == "none" }
+    /// Returns whether the user said that no column has this role.
+    func isDeclaredAbsent(_ role: Role) -> Bool {
+        role.isOptional && columns[role]?.lowercased() == "none" || role == .order && groupsByDay
+    }
 
     /// Filters the tables of each file by `--sheet`.
     func sheets(of files: [[Table]]) throws(Refusal) -> [[Table]] {

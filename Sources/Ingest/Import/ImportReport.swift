@@ -11,7 +11,9 @@ extension Importer {
 
     private func overview(usesTopics: Bool) -> String {
         var text = ""
-        for index in tables.indices { text += describe(tables[index], usesTopics: usesTopics) + "\n" }
+        for index in tables.indices {
+            text += describe(tables[index], usesTopics: usesTopics) + meanings[index].text + "\n"
+        }
         text += customerColumnsSection
         if tables.isEmpty { return (text + portraitsSection).sanitised }
         text +=
@@ -57,7 +59,9 @@ extension Importer {
         addWithReason(
             columns.refundTable == nil ? "order" : "refund", columns.firstRowOrderID ?? columns.orderKey,
             columns.areNumbersReused ? "numbers are reused on other days" : "")
-        if columns.orderKey == nil && columns.refundTable == nil {
+        if columns.groupsByDay {
+            lines.append(("order", nil, "a customer's rows of one day are an order"))
+        } else if columns.orderKey == nil && columns.refundTable == nil {
             lines.append(("order", nil, "each row is an order: use --order to choose a column of order numbers"))
         }
         if columns.firstRowOrderID != nil { add("  grouped by", columns.orderKey) }
@@ -112,6 +116,9 @@ extension Importer {
                 "status", column, columns.deliveryStatuses.contains(column) ? "only for cancellations and returns" : "")
         }
         add("status", (table.rows as? AccountRows)?.spendingColumn, "it tells sales from spending")
+        for column in StatedMeanings(table, choices).columns where !lines.contains(where: { $0.column == column }) {
+            add("status", column, "named in --meaning")
+        }
         addWithReason("paid", columns.paidAt, "unpaid if empty")
         addWithReason("paid", columns.isPaid, "yes or no")
         addWithReason("paid", columns.paid, "unpaid if 0")
@@ -143,6 +150,10 @@ extension Importer {
 
     private func portraitColumns(of table: Table) -> [Int] {
         portraits.columns.filter { $0.table === table }.flatMap(\.sources).flatMap(\.columns)
+    }
+
+    func readColumns(_ parsed: ParsedTable) -> [Int] {
+        columnLines(parsed).filter { $0.role != "not read" }.compactMap(\.column) + portraitColumns(of: parsed.table)
     }
 
     /// Every column of each table of orders. A column without roles was not read.
@@ -372,7 +383,7 @@ extension Table {
 }
 
 extension String {
-    fileprivate func padded(_ width: Int) -> String {
+    func padded(_ width: Int) -> String {
         count > width ? "\(prefix(width))" : self + String(repeating: " ", count: width - count)
     }
 

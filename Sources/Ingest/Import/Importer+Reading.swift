@@ -27,8 +27,10 @@ extension Importer {
     private static let maxWorkedRows = 10
 
     /// The sum of all orders before refunds, such as `EUR 203.00 + USD 30.00`.
-    package var total: String {
-        let sums = ledger.reconciliation.orders.sums.map { money($1, in: $0) }
+    package var total: String { total(of: ledger.reconciliation.orders) }
+
+    func total(of tally: Tally) -> String {
+        let sums = tally.sums.map { money($1, in: $0) }
         return sums.isEmpty ? "0" : sums.sorted().joined(separator: " + ")
     }
 
@@ -42,9 +44,12 @@ extension Importer {
         let lent = skippedTables.filter { $0.kind == .customers }.compactMap(\.table.lentColumn).first
         let advice = lent.map { "use --buyer \($0.commandLineWord)" } ?? "add the table of customers"
         let warning = "No customer has a second order. If their id changes with every order, \(advice)."
-        return tables.flatMap(\.columns.doubts) + refundDoubts
+        let ofTables: [String] = tables.flatMap(\.columns.doubts) + refundDoubts
+        let all: [String] =
+            ofTables
             + [overlapWarning, singleCustomerWarning].compactMap(\.self)
             + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
+        return all + meaningDoubts.map { "\($0.message)." }
     }
 
     private var singleCustomerWarning: String? {
@@ -68,7 +73,7 @@ extension Importer {
             for amount in parsed.columns.rivalAmounts where rivals.count < Importer.maxRivals {
                 var choices = choices
                 let column = amount.columns[0]
-                choices.columns[.amount] = names[column].text
+                choices.columns[.amount] = amount.option(names)
                 if let quantity = amount.quantity {
                     choices.columns[.quantity] = names[quantity].text
                 } else if choices.columns[.quantity] != nil || names[column].has(.unit) {
@@ -147,7 +152,12 @@ extension ParsedTable {
 }
 
 extension Columns.Amount {
-    fileprivate func formula(_ term: (Int) -> String) -> String {
+    /// The value of `--amount` that chooses these columns.
+    func option(_ names: [ColumnName]) -> String {
+        quantity == nil ? formula { names[$0].text }.replacing(" − ", with: " - ") : names[columns[0]].text
+    }
+
+    func formula(_ term: (Int) -> String) -> String {
         switch self {
         case .column(let column): term(column)
         case .product(let price, let quantity): "\(term(price)) × \(term(quantity))"

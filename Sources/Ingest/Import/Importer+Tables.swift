@@ -48,6 +48,7 @@ extension Importer {
             refusals.attempt { () throws(Refusal) in try choices.check(role, against: byFile.flatMap(\.self)) }
         }
         try refusals.throwIfAny()
+        try choices.checkMeanings(against: selection.saleTables)
         for (index, file) in files.enumerated() {
             for table in byFile[index] where !table.listsRefunds {
                 let finder = ColumnFinder(table: table, choices: choices, refusals: refusals)

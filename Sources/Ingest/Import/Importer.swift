@@ -62,6 +62,7 @@ struct ParsedTable {
     var provenDateOrder: DateOrder?
     var decimalSeparator: UInt8?
     var reportsRefunds: Bool
+    var tallies: ValueTallies
     /// Whether the amounts of an order's rows are added up.
     var isSummed = true
     /// Whether the first row of an order holds its total, and the following rows hold the parts.
@@ -114,6 +115,10 @@ package final class Importer {
     private(set) var cancellations: [FinalOrder] = []
     /// The totals that other amount columns would give. It is empty until `totalRivals` is called.
     package internal(set) var rivals: [RivalTotal] = []
+    /// What the rows of each of the `tables` were taken to mean.
+    package private(set) var meanings: [TableMeaning] = []
+    /// The doubts about that meaning. A person is asked, and a script is warned.
+    package private(set) var meaningDoubts: [Refusal] = []
     let zone: ZoneTable?
     let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()
@@ -184,6 +189,8 @@ package final class Importer {
         // Stop if there has been a refusal. The import has continued with guessed values since then, so the remaining
         // checks would report false errors.
         try refusals.throwIfAny()
+        meanings = findMeanings()
+        meaningDoubts = try checkMeanings()
         try refuseUnclearRefunds()
         try refuseUnreadableRows()
         try refuseIfMostlyRefunds()
@@ -349,7 +356,8 @@ package final class Importer {
                 utcOffset: fileZone.local(max(0, exportTime.time)) - max(0, exportTime.time),
                 lineTotalRows: reader.lineTotalRows, continuationRows: reader.continuationRows, dateOrder: dateOrder,
                 provenDateOrder: evidence.dates.order, decimalSeparator: separator,
-                reportsRefunds: evidence.hasReturns || columns.refunded != nil || columns.refundList != nil))
+                reportsRefunds: evidence.hasReturns || columns.refunded != nil || columns.refundList != nil,
+                tallies: reader.tallies))
     }
 
     /// Returns the table index under which the ledger records the rows. All parts of a sheet share one index, so that

@@ -70,11 +70,11 @@ extension Question {
     static func amount(in table: Table, among readings: [Columns.Amount]) -> Question {
         let choices = readings.map { reading in
             let (column, quantity) = (reading.columns[0], reading.quantity.map { table.columns[$0].text })
-            var options = ["amount": table.columns[column].text]
+            var options = ["amount": reading.option(table.columns)]
             options["quantity"] = quantity
             let example = String(table.profiles[column].example.prefix(32))
             return Choice(
-                name: table.columns[column].text + (quantity.map { " times \($0)" } ?? ""),
+                name: reading.option(table.columns) + (quantity.map { " times \($0)" } ?? ""),
                 detail: "such as \(example)\(quantity == nil ? "" : " each")", options: options, example: example)
         }
         return Question(option: "amount", text: "Which column of \(table.name) contains the amount?", choices: choices)

@@ -32,6 +32,8 @@ package final class Row {
         package var number: String
         /// Whether the row's order number is certain to be that of the refunded sale.
         package var namesSale: Bool
+        /// Whether that number is the credit note's own, which a sale may have by chance.
+        package var isVoucher = false
 
         package init(number: String, namesSale: Bool) {
             self.number = number
@@ -51,6 +53,8 @@ package final class Row {
     private(set) var cells: [Cell] = []
     private let bytes = ByteBuffer(capacity: 4_096)
     private var start = 0
+    /// All rows of a table share this.
+    var sides = LedgerSides()
 
     package init() {}
 
@@ -121,7 +125,9 @@ package final class Row {
             // Trim a trailing byte order mark, which some programs write into the text.
             while end - first >= 3, all[end - 3] == 0xEF, all[end - 2] == 0xBB, all[end - 1] == 0xBF { end -= 3 }
             if end - first <= 3, Row.isDash(UnsafeRawBufferPointer(rebasing: all[first..<end])) { first = end }
-            if let text = Row.halfWidthValue(UnsafeRawBufferPointer(rebasing: all[first..<end])) {
+            let cell = UnsafeRawBufferPointer(rebasing: all[first..<end])
+            let signed = sides.number(cell, row: number, column: cells.count, isNumber: isNumber)
+            if let text = signed ?? Row.halfWidthValue(cell) {
                 first = bytes.count
                 bytes.append(contentsOf: text)
                 end = bytes.count

@@ -1,4 +1,5 @@
-// Collects the answers to an import's questions, whether they are typed at a terminal or passed with `--answer`.
+// Collects the answers to an import's questions, whether they are typed at a terminal, passed with `--answer` or read
+// from a mapping file.
 import Import
 import Options
 import Tables
@@ -11,23 +12,29 @@ struct ImportAnswers {
 
     /// Not an option, but the statuses that the user chose `no-sales` from. Any other status needs a new question.
     private static let judged = "statuses"
+    /// Its entries are kept on separate lines, because they quote cells, which may contain commas.
+    private static let meaning = "meaning"
 
     /// The answers to these options are added to the earlier ones. Any other answer replaces the earlier one.
     private static let lists = ["no-sales", judged, "table"] + ConsentMeaning.allCases.map(\.rawValue)
     /// The options that an answer may set. An answer may come from the cockpit, so none of them names a file.
     private static let names =
         lists + ImportChoices.Role.allCases.map(\.rawValue)
-        + ["zone", "currency", "dates", "decimal", "sheet", "discounts", "overlap", "shop", "sales"]
+        + ["zone", "currency", "dates", "decimal", "sheet", "discounts", "overlap", "shop", "sales", meaning]
 
     init() {}
 
     /// Parses the values of `--answer`.
-    init(_ texts: [String]) throws(Refusal) {
+    init(_ texts: [String], from source: String = "--answer") throws(Refusal) {
         for text in texts {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
+            if parts.count == 2, parts[0] == "mapping", let shipped = MappingFile(shipped: parts[1]) {
+                add(try ImportAnswers(shipped.answers).values)
+                continue
+            }
             guard parts.count == 2, Self.names.contains(parts[0]) else {
                 throw Refusal(
-                    "--answer: '\(text)' is not NAME=VALUE with one of these names: \(Self.names.joined(separator: ", "))"
+                    "\(source): '\(text)' is not NAME=VALUE with one of these names: \(Self.names.joined(separator: ", "))"
                 )
             }
             add([parts[0]: parts[1]])
@@ -36,8 +43,22 @@ struct ImportAnswers {
             ["dates", "decimal"] + (values[Self.judged] == nil ? [] : ["no-sales"]))
     }
 
+    /// The command line overrides the `saved` answers.
+    init(_ invocation: Invocation, saved: [String]) throws(Refusal) {
+        let given = invocation.givenOptions.subtracting([Self.meaning])
+        let kept = saved.filter { answer in !given.contains(String(answer.prefix { $0 != "=" })) }
+        let meanings = invocation.all(Self.meaning).map { "\(Self.meaning)=\($0)" }
+        try self.init(kept + meanings + invocation.all("answer"))
+    }
+
     /// Returns options as values of `--answer`.
-    static func encoded(_ options: [String: String]) -> [String] { options.map { "\($0)=\($1)" }.sorted() }
+    static func encoded(_ options: [String: String]) -> [String] {
+        options.flatMap { name, value in entries(value, of: name).map { "\(name)=\($0)" } }.sorted()
+    }
+
+    private static func entries(_ value: String, of name: String) -> [String] {
+        name == meaning ? value.split(separator: "\n").map(String.init) : [value]
+    }
 
     /// Returns what to add if the user answers a question with these options.
     static func answer(_ options: [String: String], to question: Question) -> [String: String] {
@@ -48,7 +69,9 @@ struct ImportAnswers {
     /// Returns the values of `--answer` with which the next export of the same system is read like this one.
     static func remembered(from imported: ImportedFiles) -> [String] {
         var answers = imported.answers
-        for (name, value) in imported.options where names.contains(name) { answers.values[name] = value }
+        for (name, value) in imported.options where names.contains(name) && name != meaning {
+            answers.values[name] = value
+        }
         answers.add(imported.importer.formatOptions)
         return encoded(answers.values)
     }
@@ -71,13 +94,18 @@ struct ImportAnswers {
         var answered = invocation
         for (name, answer) in values where !heldBack.contains(name) {
             let given = invocation.all(name).joined(separator: ",")
-            let value = Self.merge(given.isEmpty ? nil : given, answer, of: name)
-            (answered.values[name], answered.repeated[name]) = (value, [value])
+            let value = Self.merge(given.isEmpty || name == Self.meaning ? nil : given, answer, of: name)
+            (answered.values[name], answered.repeated[name]) = (value, Self.entries(value, of: name))
         }
         return answered
     }
 
     private static func merge(_ earlier: String?, _ answer: String, of name: String) -> String {
+        if let earlier, name == meaning {
+            let replaced = entries(answer, of: name).map { ImportChoices.subject(ofMeaning: $0) }
+            let kept = entries(earlier, of: name).filter { !replaced.contains(ImportChoices.subject(ofMeaning: $0)) }
+            return (kept + [answer]).joined(separator: "\n")
+        }
         guard let earlier, lists.contains(name) else { return answer }
         let known = earlier.split(separator: ",")
         return (known + answer.split(separator: ",").filter { !known.contains($0) }).joined(separator: ",")

@@ -1,5 +1,6 @@
-// Prompts the user for any options that an import is missing.
+// Prompts the user for any options that an import is missing, and has them confirm what the rows mean.
 import Config
+import Import
 import Model
 import Tables
 import TextIO
@@ -23,6 +24,43 @@ struct ImportInterview {
             answers.add(ImportAnswers.answer(options, to: question))
         }
         return true
+    }
+
+    /// Returns the options of one correction, or none once the user has confirmed. Returns nil at end of input.
+    func confirm(_ importer: Importer) -> [String: String]? {
+        if let doubt = importer.meaningDoubts.first, let question = doubt.questions.first {
+            terminal.show("\(doubt.message)\n")
+            return ask(question)
+        }
+        let tables = importer.meanings.filter { !$0.columns.isEmpty || !$0.unreadSums.isEmpty }
+        guard let first = tables.first else { return [:] }
+        for table in tables { terminal.show("\(table.name): a row's amount is \(table.amount)\n\(table.text)") }
+        let columns = tables.flatMap { table in table.columns.map { (table: table, column: $0) } }
+        let actions = [("yes", "go on"), ("amount", "use other columns"), ("order", "group the rows differently")]
+        let changes = columns.map { ($0.column.name, "change what a value in \($0.table.name) means") }
+        let orders = "\(importer.headline.orders.counted("order")) of \(importer.customerCount.counted("customer"))"
+        let text = "That makes \(orders), for \(importer.total) before refunds. Is this right?"
+        guard let action = pick(text, actions + changes, suggestion: "yes") else { return nil }
+        switch action {
+        case 0: return [:]
+        case 1:
+            let sum = terminal.ask("A column, or a sum such as Net + Tax - Discount:", suggestion: nil) { _ in nil }
+            return sum.map { ["amount": $0] }
+        case 2: return ask(.grouping(in: first.name))
+        default:
+            let (table, column) = columns[action - actions.count]
+            let values = column.values.map { ($0.label, "\($0.figures): \($0.meaning.rawValue)") }
+            return pick("Which value?", values).flatMap { ask(table.question(about: column.values[$0], in: column)) }
+        }
+    }
+
+    /// Returns the index of the chosen item. Each has a name and a detail.
+    private func pick(_ text: String, _ items: [(String, String)], suggestion: String? = nil) -> Int? {
+        let choices = items.indices.map {
+            Question.Choice(name: items[$0].0, detail: items[$0].1, options: ["item": "\($0)"])
+        }
+        let answer = ask(Question(option: "item", text: text, choices: choices, suggestion: suggestion))
+        return answer?["item"].flatMap { Int($0) }
     }
 
     private func ask(_ question: Question) -> [String: String]? {

@@ -18,6 +18,7 @@ enum ImportJSON {
         print("refusal") { json in
             json.string("layout", refused.layout?.description)
             json.string("message", refused.refusal.message)
+            if let mapping = refused.mapping { json.string("suggested_mapping", mapping) }
             if let report = refused.report { json.string("report", report) }
             json.objects("questions", refused.refusal.questions) { write($0, to: json) }
         }
@@ -29,6 +30,9 @@ enum ImportJSON {
         print("reading") { json in
             json.string("layout", imported.layout?.description)
             json.strings("remember", ImportAnswers.remembered(from: imported))
+            json.string("mapping", MappingFile.text(of: imported))
+            json.objects("meaning", importer.meanings) { write(meaning: $0, to: json) }
+            json.objects("questions", importer.meaningDoubts.flatMap(\.questions)) { write($0, to: json) }
             json.string("report", report)
             json.number("orders", Int64(headline.orders))
             json.number("customers", Int64(importer.customerCount))
@@ -46,8 +50,33 @@ enum ImportJSON {
         }
     }
 
+    private static func write(meaning table: TableMeaning, to json: JSONWriter) {
+        json.string("table", table.name)
+        json.string("order", table.grouping.rawValue)
+        json.string("amount", table.amount)
+        json.objects("columns", table.columns) { column in
+            json.string("name", column.name)
+            json.bool("is_status", column.isStatus)
+            json.objects("values", column.values) { value in
+                json.string("value", value.text)
+                json.number("rows", Int64(value.rows))
+                json.string("total", value.total)
+                json.string("meaning", value.meaning.rawValue)
+                json.object("answers") {
+                    for choice in table.question(about: value, in: column).choices {
+                        json.strings(choice.name, ImportAnswers.encoded(choice.options))
+                    }
+                }
+            }
+        }
+        json.objects("unread", table.unreadSums) {
+            json.string("name", $0.name)
+            json.string("sum", $0.sum)
+        }
+    }
+
     private static func write(_ question: Question, to json: JSONWriter) {
-        // The option of a question about a consent goes on to name the value.
+        // The option of a question about a consent or a meaning goes on to name the value.
         json.string("option", String(question.option.prefix { $0 != " " }))
         json.string("text", question.text)
         json.string("table", question.table)

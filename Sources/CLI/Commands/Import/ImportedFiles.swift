@@ -29,8 +29,10 @@ struct ImportedFiles {
         var layout: Digest?
         /// The import report, if the files could be read.
         var report: String?
+        /// The shipped mapping that suits the files' columns.
+        var mapping: String?
 
-        var description: String { refusal.message }
+        var description: String { refusal.message + (mapping.map { "\nThese columns suit --mapping \($0)" } ?? "") }
     }
 
     /// The tables among the operands, and the paths of the other files in their folders.
@@ -48,19 +50,26 @@ struct ImportedFiles {
         return opened
     }
 
-    /// Reads `files`. If `terminal` is given, prompts for any options that cannot be inferred from the files. If no row
+    /// Reads the files. If `terminal` is given, prompts for any options that cannot be inferred from the files. If no row
     /// is a usable order, prints the import report and fails. Otherwise, printing the report is left to the caller.
     ///
     /// `isNewShop` means that the caller derives a configuration from the files. Such a shop keeps every standard field
     /// that they have, and links guests to accounts.
     static func read(
-        _ files: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
+        _ operands: [DiskFile], unread: [String], _ invocation: Invocation, _ configuration: Configuration?,
         isNewShop: Bool = false, asking terminal: Prompt?
     ) throws -> ImportedFiles {
         let progress = invocation.importProgress()
         var environment = try environment(invocation, configuration, isNewShop: isNewShop, progress)
+        let mapping: MappingFile
+        do { mapping = try MappingFile(invocation, operands) } catch let error as Refusal {
+            throw Refused(refusal: error)
+        }
+        let files = operands.filter { !ImportMappings.isMapping($0.name) }
+        var suggestion: String?
         var layout: Digest?
         environment.noteHeaders = { headers in
+            if mapping.answers.isEmpty { suggestion = MappingFile.suggestion(for: headers) }
             let distinct = Set(headers.map { $0.joined(separator: "\t") })
             layout = Digest(of: Array(distinct.sorted().joined(separator: "\n").utf8))
         }
@@ -68,7 +77,20 @@ struct ImportedFiles {
         let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
         var answers: ImportAnswers
-        do { answers = try ImportAnswers(invocation.all("answer")) } catch { throw usageError(error, invocation) }
+        do { answers = try ImportAnswers(invocation, saved: mapping.answers) } catch {
+            throw usageError(error, invocation)
+        }
+        let given = answers.values
+        // The other commands end by themselves, so a script may run them at a terminal.
+        var confirms = terminal != nil && ["explore", "serve"].contains(invocation.command)
+        /// Takes the answers that the shop has confirmed for this layout. Returns true if the files must be read again.
+        func recall() throws -> Bool {
+            guard confirms, invocation.command == "serve", mapping.answers.isEmpty, let configuration,
+                let earlier = earlierAnswers(for: layout, configuration.settings)
+            else { return false }
+            (answers, confirms) = (try ImportAnswers(invocation, saved: earlier), false)
+            return true
+        }
         while true {
             let answered = answers.applied(to: invocation)
             var choices = try Self.choices(answered)
@@ -82,20 +104,37 @@ struct ImportedFiles {
                 try importer.refuseUnreadRefunds()
                 importer.totalRivals(in: files, customers: customers)
             } catch {
+                if try recall() { continue }
                 if answers.release(for: error.questions) { continue }
+                if let suggestion, answers.values == given, !error.questions.isEmpty {
+                    terminal?.show("These columns suit --mapping \(suggestion), which answers most questions.\n")
+                }
                 if interview?.promptForOptions(after: error, into: &answers) == true { continue }
-                throw Refused(refusal: error, layout: layout)
+                throw Refused(refusal: error, layout: layout, mapping: suggestion)
             }
-            let options = exportOptions(of: answered)
-            let typed = options.filter { answers.values[$0.name] != nil }
+            if try recall() { continue }
+            if confirms, !mapping.layouts.contains(layout?.description ?? "") {
+                guard let correction = interview?.confirm(importer) else {
+                    throw Refused(refusal: Refusal("the meaning of the rows was not confirmed"), layout: layout)
+                }
+                answers.add(correction)
+                if !correction.isEmpty { continue }
+            }
+            let options = exportOptions(of: answered).filter { !mapping.answers.contains("meaning=\($0.value ?? "")") }
+            let typed = options.filter { answers.values[$0.name] != given[$0.name] }
+            if confirms, !typed.isEmpty, invocation.value("save-mapping") == nil {
+                terminal?.show("To keep the answers in a file, add --save-mapping shop.mapping\n")
+            }
             if !typed.isEmpty { terminal?.show("To skip these questions next time, add \(commandLine(typed))\n\n") }
             if importer.isEmpty {
                 invocation.printImportReport(importer.report)
                 let reason = "no row is a usable order; the report lists the rows that were left out, and why"
                 throw Refused(refusal: Refusal(reason + importer.emptyHint), layout: layout, report: importer.report)
             }
-            return ImportedFiles(
+            let imported = ImportedFiles(
                 importer: importer, options: options, invocation: answered, answers: answers, layout: layout)
+            if let path = invocation.value("save-mapping") { try MappingFile.save(imported, to: path) }
+            return imported
         }
     }
 
@@ -148,10 +187,10 @@ struct ImportedFiles {
     static func exportOptions(of invocation: Invocation) -> [(name: String, value: String?)] {
         let names = { (command: String) in OptionTable.commands.first { $0.name == command }?.options.map(\.name) ?? []
         }
-        let given = invocation.givenOptions.intersection(names("explore")).subtracting(["config"])
+        let given = invocation.givenOptions.intersection(names("explore")).subtracting(["config", "save-mapping"])
         return names("import").filter { given.contains($0) }.flatMap { name -> [(name: String, value: String?)] in
             if ConsentMeaning(rawValue: name) != nil { return [(name, invocation.list(name))] }
-            let isRepeatable = ["column", "opt-outs"].contains(name)
+            let isRepeatable = ["column", "opt-outs", "meaning", "mapping"].contains(name)
             return isRepeatable ? invocation.all(name).map { (name, $0) } : [(name, invocation.value(name))]
         }
     }
@@ -182,6 +221,10 @@ struct ImportedFiles {
                     "--column: '\(text)' is not of the form NAME=COLUMN, as in --column 'region=Billing Province'")
             }
             choices.portraitColumns[parts[0]] = parts[1]
+        }
+        for entry in invocation.all("meaning") { try choices.addMeaning(entry) }
+        if let path = invocation.value("save-mapping"), !ImportMappings.isMapping(path) {
+            throw Refusal("--save-mapping: '\(path)' does not end in \(ImportMappings.suffix)")
         }
         choices.sheet = invocation.value("sheet")
         try choices.addTableRoles(invocation.value("table") ?? "")

@@ -60,8 +60,13 @@ struct CashFlow {
                 && words.values.count(where: \.isIncoming) + unknown.count > 1
         var spending = nonSales.union(words.filter { $1 == .neutral || !isUnclear && $1.isOutgoing }.keys)
         if !sales.isEmpty { spending = Set(words.keys).subtracting(sales) }
-        if hasDoubt && sales.isEmpty && nonSales.isEmpty {
-            let sides = (words.keys + unknown).filter { !spending.contains($0) }.sorted()
+        let stated = StatedMeanings(table, choices)
+        for value in all {
+            guard let meaning = stated.of(value, in: column) else { continue }
+            if meaning == .nothing { spending.insert(value) } else { spending.remove(value) }
+        }
+        let sides = (words.keys + unknown).filter { !spending.contains($0) }.sorted()
+        if hasDoubt && sales.isEmpty && nonSales.isEmpty && !stated.settles(sides, in: column) {
             let question = Question.values(
                 "sales", "Which rows of \(table.name) are sales, according to '\(name.text)'?",
                 sides.map { ($0, "") } + [(sides.joined(separator: ","), "all of them")])
@@ -70,7 +75,9 @@ struct CashFlow {
                 asking: [question])
         }
         // If every other row has a direction, a row without one moves money between the shop's own accounts.
-        if words.count == all.count, words.values.contains(.income) { spending.insert("") }
+        if words.count == all.count, words.values.contains(.income), stated.of("", in: column) == nil {
+            spending.insert("")
+        }
         if !spending.isEmpty { direction = (column, spending) }
     }
 
@@ -91,6 +98,7 @@ struct CashFlow {
             let income = first(.income, .inward) ?? sides.first ?? others.first,
             (profiles[income].nonzeroRows + profiles[spending].nonzeroRows) * 10 <= profiles[income].rows * 11
         else { return }
+        if let sum = choices.sum(in: table), Set(sum.columns).isSuperset(of: [income, spending]) { return }
         let chosen = choices.column(.amount, in: table)
         amounts = chosen == spending ? (spending, income) : (income, spending)
         guard spending == debit, chosen == nil else { return }

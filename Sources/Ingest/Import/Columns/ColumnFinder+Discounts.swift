@@ -6,7 +6,7 @@ import Tables
 extension ColumnFinder {
     /// Finds the discounts to deduct from a price or an item total. The amount paid already includes them.
     func findDiscounts(_ columns: inout Columns) throws(Refusal) {
-        guard let price = priceBeforeDiscounts(in: columns.amount) else { return }
+        guard !columns.hasStatedSum, let price = priceBeforeDiscounts(in: columns.amount) else { return }
         if isDiscountedPrice(price) { columns.reasons[price] = "it is the price after discounts" }
         for column in discountColumns {
             if let reason = reasonToSkip(column, deductedFrom: price) {
@@ -81,6 +81,15 @@ extension ColumnFinder {
         guard isDiscountRate(column) else { return nil }
         let sameDiscount = components(.discount).first { !isDiscountRate($0) && isAmount($0, ofRate: column, price) }
         return sameDiscount.map { "'\(names[$0].text)' has the same discount as an amount" }
+    }
+
+    /// Returns a column of discounts that are exactly their rate times `total`, which is therefore not discounted yet.
+    func discount(calculatedFrom total: Int) -> Int? {
+        let rates = discountColumns.filter(isDiscountRate)
+        return components(.discount).first { column in
+            !isDiscountRate(column) && profiles[column].nonzeroRows > 0
+                && rates.contains { isAmount(column, ofRate: $0, total) }
+        }
     }
 
     /// Returns true if the money in `column` is, in nearly all discounted rows, what `rate` takes off the price. The

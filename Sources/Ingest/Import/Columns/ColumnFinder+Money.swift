@@ -7,6 +7,12 @@ import Tables
 
 extension ColumnFinder {
     func amount() throws(Refusal) -> Columns.Amount? {
+        if let sum = choices.sum(in: table) {
+            if userColumn(for: .quantity) == nil { return sum }
+            throw Refusal(
+                "\(table.name): a sum of columns cannot be multiplied by a quantity: pass --quantity none",
+                asking: [.column(.quantity, in: table, among: [])])
+        }
         if let column = userColumn(for: .amount) {
             if let quantity = userColumn(for: .quantity) { return .product(price: column, quantity: quantity) }
             // If the user chose one of several competing price columns with `--amount`, that column is still only the

@@ -16,13 +16,16 @@ extension ColumnFinder {
 
     /// Makes the `ledgerColumn` a status column if the user has said which of its rows count, and otherwise asks.
     func readLedgerColumn(_ column: Int, _ columns: inout Columns) {
-        if hasValue(column, among: choices.nonSaleStatuses) || choices.nonSaleStatuses.contains(Question.emptyList) {
+        let values = profiles[column].valueCounts.keys.sorted()
+        let isSettled = StatedMeanings(table, choices).settles(values.filter(StatusWords.isMoneyPaidIn), in: column)
+        if isSettled || hasValue(column, among: choices.nonSaleStatuses)
+            || choices.nonSaleStatuses.contains(Question.emptyList)
+        {
             columns.statuses.append(column)
             columns.entryKind = column
             columns.reasons[column] = "it tells sales from the money paid in"
             return
         }
-        let values = profiles[column].valueCounts.keys.sorted()
         let paidIn = values.filter(StatusWords.isMoneyPaidIn).joined(separator: ",")
         let unclear = values.filter { [nil, .sale].contains(StatusWords.meaning($0)) || StatusWords.isMoneyPaidIn($0) }
         refusals.add(

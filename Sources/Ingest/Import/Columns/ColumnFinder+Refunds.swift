@@ -7,7 +7,7 @@ extension ColumnFinder {
         let returned = names.indices.filter {
             names[$0].has(.returned) && !names[$0].isHypothetical
                 && !names[$0].hasAny([.number, .converted, .quantity, .time, .otherAmount, .shipping, .tax, .remaining])
-                && profiles[$0].filledRows > 0
+                && profiles[$0].filledRows > 0 && !(columns.hasStatedSum && columns.amount.columns.contains($0))
         }
         // In a table with an outbound journey, "retour" means the return journey.
         let isTravelTable = names.contains {
@@ -16,7 +16,7 @@ extension ColumnFinder {
         // The option may be meant for a table of refunds whose column has the same name as the orders' amount.
         let isAmount = userColumn(for: .refunded).map(columns.amount.columns.contains) == true
         columns.refunded =
-            isSpecified(.refunded) && !isAmount
+            isSpecified(.refunded) && !isAmount && userColumn(for: .refunded).map(saysWhetherRefunded) != true
             ? userColumn(for: .refunded)
             : plainestColumn {
                 returned.contains($0) && profiles[$0].isAmount && !profiles[$0].isYesOrNo && !isRate($0)
@@ -36,6 +36,22 @@ extension ColumnFinder {
         }
         columns.isReturned = flags.first { names[$0].normalised.contains("full") } ?? flags.first
         columns.refundList = returned.first { profiles[$0].example.contains("amount:") }
+    }
+
+    /// Returns true for a column such as `Refunded` with the values `refunded` and `not refunded`, which is a status.
+    func saysWhetherRefunded(_ column: Int) -> Bool {
+        let (name, profile) = (names[column], profiles[column])
+        let isNamed =
+            name.concepts.subtracting([.order, .item, .laterEvent]) == .returned && !name.isHypothetical
+            && !name.hasUnknownWord
+        guard isSpecified(.refunded) ? column == userColumn(for: .refunded) : isNamed, profile.isMostlyFilled else {
+            return false
+        }
+        let words = profile.valueCounts.keys.filter {
+            ColumnProfile.yesOrNo($0) != false && !StatusWords.isPlaceholder($0)
+        }
+        let known: [OrderStatus?] = [.sale, .returned, .partlyReturned]
+        return !words.isEmpty && !profile.isYesOrNo && words.allSatisfy { known.contains(StatusWords.meaning($0)) }
     }
 
     /// Looks for refunds in a column with an unrecognised name. Such a column has amounts for only a few orders, and

@@ -5,7 +5,7 @@ import Tables
 extension ColumnFinder {
     func checkRivals(_ columns: inout Columns) throws(Refusal) {
         let (amount, chosen) = (columns.amounts[0], columns.amount)
-        let others = table.possibleAmounts.filter { $0 != amount && $0 != columns.remaining && !isOwed($0) }
+        let others = table.possibleAmounts.filter { $0 != amount && $0 != columns.remaining && !isUnpaidRest($0) }
         var rivals: [Columns.Amount] = others.filter {
             (names[$0].has(.total) || names[$0].hasAny([.amount, .paid]) && !names[$0].hasAny([.price, .unit]))
                 && !table.holdsIDs($0) && !names[$0].hasAny([.otherAmount, .converted])
@@ -32,6 +32,12 @@ extension ColumnFinder {
             reasons.append("'\(names[other].text)' looks like '\(names[amount].text)' after a discount")
             isStrong = isStrong || evidence == .strong
         }
+        if readings.isEmpty, factor == nil, columns.discounts.isEmpty, let discount = discount(calculatedFrom: amount) {
+            readings.append(.parts(plus: [amount], minus: [discount]))
+            reasons.append(
+                "'\(names[discount].text)' is calculated from '\(names[amount].text)', so it is not deducted yet")
+            isStrong = true
+        }
         let mayLackQuantity = factor == nil && quantity == nil && !names[amount].hasAny([.total, .paid])
         let count = mayLackQuantity ? unknownCount(beside: columns) : nil
         if factor == nil, !choices.isDeclaredAbsent(.quantity), let quantity = columns.quantity ?? count,
@@ -49,6 +55,10 @@ extension ColumnFinder {
         let reason = reasons.joined(separator: ", and ")
         if isStrong && userColumn(for: .amount) == nil { throw refusal(reason, readings + [chosen]) }
         columns.doubts.append("\(reason). If so, pass \(Question.amount(in: table, among: readings).advice).")
+    }
+
+    private func isUnpaidRest(_ column: Int) -> Bool {
+        isOwed(column) || ["未收", "未付", "未结", "待收", "欠款", "尾款"].contains(where: names[column].normalised.contains)
     }
 
     /// Doubts a unit price that rises in proportion to the quantity, as the total of a line does.
@@ -132,7 +142,7 @@ extension ColumnFinder {
         let isPlainPrice = name.has(.price) && name.concepts.isSubset(of: [.price, .amount]) && !name.hasUnknownWord
         if (isPlainPrice || name.hasAny([.unit, .item])) && !priceCandidates.contains(amount)
             && !names[amount].has(.item)
-            || name.hasAny([.otherAmount, .converted, .original])
+            || name.hasAny([.otherAmount, .converted, .original]) || name.isCost
         {
             return nil
         }
@@ -153,7 +163,7 @@ extension ColumnFinder {
         }
         let isClear = equal.count * 50 >= filled.count || name.has(.discount)
         // A column that is seldom more than half of the amount is a part of it, such as a deposit or a unit price.
-        guard isClear || name.has(.paid) || name.concepts.isEmpty && profiles[other].isMoney, !names[amount].has(.paid),
+        guard isClear || name.has(.paid), !names[amount].has(.paid),
             lower.count(where: { reduced[$0] * 2 > full[$0] + 0.02 }) * 3 >= lower.count
         else { return nil }
         // A total that exceeds the value of the goods by a flat fee, on the smallest orders only, includes shipping.
@@ -164,7 +174,8 @@ extension ColumnFinder {
             return nil
         }
         let charges = names.indices.filter {
-            !names[$0].has(.discount) && (names[$0].hasAny([.tax, .shipping, .returned, .otherAmount]) || isOwed($0))
+            !names[$0].has(.discount)
+                && (names[$0].hasAny([.tax, .shipping, .returned, .otherAmount]) || isUnpaidRest($0))
         }.map { parsed.values($0) }.filter { charge in !isClear || equal.nearlyAll { charge[$0] == 0 } }
         func currency(_ row: Int) -> String {
             columns.currency.map { table.sample[row][$0] } ?? table.sample[row][other].filter(\.isCurrencySymbol)

@@ -29,6 +29,7 @@ extension ColumnFinder {
             profiles[$0].isTime || isCheckbox($0, StatusWords.isCancelled)
         }
         let ledgerColumn = ledgerColumn
+        let stated = StatedMeanings(table, choices)
         defer {
             let used = columns.used
             columns.remarks = candidates.filter { isRemark($0) && !used.contains($0) }
@@ -45,7 +46,7 @@ extension ColumnFinder {
                 readLedgerColumn(column, &columns)
                 continue
             }
-            if isDeliveryStatus(column) {
+            if isDeliveryStatus(column) || saysWhetherRefunded(column) {
                 addDeliveryStatus(column, &columns)
                 continue
             }
@@ -90,7 +91,16 @@ extension ColumnFinder {
             } else if columns.salesOptionColumn != nil {
                 continue
             } else if hasNonSales(column) || values.count <= 20 && !names[column].has(.item) && mayBeStatus {
-                throw ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted())
+                // A second `Estado` is the buyer's province.
+                if !hasCancellations, columns.statuses.contains(where: { names[$0].text == names[column].text }) {
+                    continue
+                }
+                let hasEntries = values.keys.contains { StatusWords.meaning($0) != StatusWords.meaningOfEntry($0) }
+                guard hasEntries || stated.columns.contains(column) else {
+                    throw ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted(), stated)
+                }
+                // The reader asks about the values that remain unknown.
+                columns.statuses.append(column)
             }
         }
         // In a CRM export, a won deal keeps its last pipeline stage, so the stage must not be used to exclude the deal.
@@ -277,9 +287,10 @@ extension ColumnFinder {
         if columns.paidAt != nil || paid.contains(where: { profiles[$0].isCheckMark && !profiles[$0].isAmount }) {
             return
         }
-        guard case .column(let amount) = columns.amount else { return }
+        guard let amount = columns.mainAmount else { return }
+        let parts = columns.amount.columns
         columns.paid = paid.first { column in
-            guard column != amount, profiles[column].isAmount, !names[column].hasAny([.tax, .shipping]) else {
+            guard !parts.contains(column), profiles[column].isAmount, !names[column].hasAny([.tax, .shipping]) else {
                 return false
             }
             // Deposits and payment fees are "paid" too, so the column must usually equal the order amount.
@@ -290,7 +301,7 @@ extension ColumnFinder {
 
     /// Finds the amount still owed. An invoice with an open balance is unpaid, whatever its status.
     private func findOwed(_ columns: inout Columns) {
-        guard case .column(let amount) = columns.amount else { return }
+        guard let amount = columns.mainAmount else { return }
         let isInvoiceTable = names.contains { $0.has(.invoice) }
         columns.owed = names.indices.first { [columns] column in
             let name = names[column].normalised
@@ -362,12 +373,13 @@ extension ColumnFinder {
 
     /// Returns the refusal for unknown statuses. `values` holds statuses from the column, at least one of which is
     /// unknown.
-    static func unknownStatus(_ table: Table, _ column: Int, _ values: [String]) -> Refusal {
+    static func unknownStatus(_ table: Table, _ column: Int, _ values: [String], _ stated: StatedMeanings) -> Refusal {
         // List all statuses at once. The user may copy the suggested option as it is, and that option also decides the
         // meaning of every status that it omits.
         let all = Set(values + table.profiles[column].valueCounts.keys.sorted().prefix(maxStatuses))
-        let unknown = all.filter { StatusWords.meaning($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
-        let sales = all.filter { StatusWords.meaning($0) == .sale }.sorted()
+            .filter { stated.of($0, in: column) == nil }
+        let unknown = all.filter { StatusWords.meaningOfEntry($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
+        let sales = all.filter { StatusWords.meaningOfEntry($0) == .sale }.sorted()
         let nonSales = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(

@@ -50,6 +50,8 @@ struct Columns {
     /// The column that has the same value on all rows of an order. If there is no such column, each row is an order
     /// without a number.
     var orderKey: Int?
+    /// True if the rows without a number form one order for each customer and day.
+    var groupsByDay = false
     /// The order id, if it appears only on the first row of each order.
     var firstRowOrderID: Int?
     /// The number that the shop shows for an order, if the table has it beside the id.
@@ -91,6 +93,8 @@ struct Columns {
     /// The other time columns whose values are earlier than the export time.
     var pastTimes: [Int] = []
     var amount: Amount
+    /// True if the user gave the amount as a sum and difference of columns.
+    var hasStatedSum = false
     /// Other readings of the amount that the numbers allow.
     var rivalAmounts: [Amount] = []
     /// Warnings that the numbers speak against a column that an option names.
@@ -160,6 +164,12 @@ struct Columns {
 
     /// True if some status column says whether an order counts, and not merely whether it was cancelled or returned.
     var hasStatus: Bool { statuses.contains { !deliveryStatuses.contains($0) && $0 != entryKind } }
+
+    /// The amount's only column, or the first one of the user's sum. Unlike a price, it may be an order's total.
+    var mainAmount: Int? {
+        if case .column(let column) = amount { return column }
+        return hasStatedSum ? amount.columns[0] : nil
+    }
 
     /// The columns that determine an order's amount and refunds. The first one is the main amount or the unit price.
     var amounts: [Int] {

@@ -146,7 +146,7 @@ struct FinalOrders {
             {
                 return false
             }
-            guard case .column(let column) = tables[table].columns.amount, tables[table].columns.orderKey != nil else {
+            guard let column = tables[table].columns.mainAmount, tables[table].columns.orderKey != nil else {
                 return true
             }
             if tables[table].columns.rowsAreInstalments { return true }
@@ -171,7 +171,7 @@ struct FinalOrders {
     static func startsWithTotal(_ ledger: OrderLedger, _ tables: [ParsedTable]) -> [Bool] {
         var matching = Array(repeating: 0, count: tables.count)
         var others = matching
-        for order in ledger.orders where order.amount.rows > 2 {
+        for order in ledger.orders where order.amount.rows > 2 && !tables[Int(order.table)].columns.groupsByDay {
             if order.amount.startsWithTotal { matching[Int(order.table)] += 1 } else { others[Int(order.table)] += 1 }
         }
         return tables.indices.map { matching[$0] > 10 * others[$0] && tables[$0].table.orderTables.isEmpty }

@@ -183,7 +183,7 @@ final class OrderLedger {
     func index(ofCustomer id: String) -> Int32? { customerIndexes[OrderLedger.key(id)] }
 
     /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.
-    private static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
+    static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
 
     /// Replaces each order's customer id with the customer's main id, if it is an alias (see `addAlias`). Some tables
     /// give only an e-mail address, and others link that address to a customer id. `appliesToTable` selects the tables

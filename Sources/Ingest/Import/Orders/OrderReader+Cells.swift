@@ -56,7 +56,7 @@ extension OrderReader {
     }
 
     private func statusOfUnfulfilledReturn(_ row: Row, in statusColumns: [Int]) -> OrderStatus? {
-        for column in statusColumns {
+        for column in statusColumns where meanings.of(row, column) == nil {
             let text = row.text(column)
             let status = unfulfilledReturnCache[text] ?? StatusWords.statusOfUnfulfilledReturn(text)
             unfulfilledReturnCache[text] = .some(status)
@@ -181,14 +181,22 @@ extension OrderReader {
         if let column = columns.balanceImpact, row.text(column).lowercased() == "memo" { return .open }
         var prevailingStatus: OrderStatus? = isCancelledByRemark(row) ? .gone : nil
         var (isPaid, isPartlyRefunded) = (false, false)
+        for column in meanings.columns {
+            guard let status = statedStatus(row, column) else { continue }
+            if status == .sale && columns.paymentStatuses.contains(column) { isPaid = true }
+            if status.precedence > prevailingStatus?.precedence ?? -1 { prevailingStatus = status }
+        }
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {
+            if meanings.of(row, column) != nil { continue }
             let text = row.text(column)
             let resolved: OrderStatus?
             if let found = statusCache[column]?[text] {
                 resolved = found
             } else {
                 resolved = StatusWords.isPlaceholder(text) ? nil : meaning(text, column)
-                let isIgnorable = columns.deliveryStatuses.contains(column) || StatusWords.isPlaceholder(text)
+                let isIgnorable =
+                    columns.deliveryStatuses.contains(column) || StatusWords.isPlaceholder(text)
+                    || meanings.namesSales(in: column)
                 if resolved == nil && !isIgnorable && column != columns.salesOptionColumn && saleStatuses.isEmpty {
                     if !isFooter, unknownStatuses[column, default: []].count < OrderReader.maxUnknownStatuses {
                         unknownStatuses[column, default: []].insert(text)
@@ -214,6 +222,14 @@ extension OrderReader {
         return prevailingStatus == .open && isPaid ? (isPartlyRefunded ? .partlyReturned : .sale) : prevailingStatus
     }
 
+    /// Outside the status columns, a sale must not revive an order that its status has cancelled.
+    private func statedStatus(_ row: Row, _ column: Int) -> OrderStatus? {
+        let status = meanings.of(row, column)?.status
+        if let status, status != .sale { return status }
+        if columns.statuses.contains(column) && !columns.deliveryStatuses.contains(column) { return status }
+        return columns.hasStatus || row[column].isEmpty ? nil : .sale
+    }
+
     /// Returns whether a failure is the only reason that the row's statuses give for not counting it.
     func hasOnlyFailed(_ row: Row) -> Bool {
         let reasons = columns.statuses.filter { statusCache[$0]?[row.text($0)] == OrderStatus.gone }
@@ -223,12 +239,17 @@ extension OrderReader {
 
     /// Returns whether the paid or owed column shows that nothing has been paid.
     private func isUnpaid(_ row: Row) -> Bool {
-        guard columns.paid ?? columns.owed != nil, case .column(let amount) = columns.amount else { return false }
+        guard columns.paid ?? columns.owed != nil, let amount = columns.mainAmount else { return false }
         // A user who lists an unpaid status in `--sales`, as for cash on delivery, wants those orders to count even
         // though the money is still owed.
         if let chosen = columns.salesOptionColumn, !unpaidSaleStatuses.isEmpty,
             unpaidSaleStatuses.contains(ColumnName.normalised(row.text(chosen)))
         {
+            return false
+        }
+        if meanings.columns.contains(where: {
+            meanings.of(row, $0) == .sale && StatusWords.meaning(row.text($0)) == .open
+        }) {
             return false
         }
         func isNonzero(_ column: Int) -> Bool? { CellAmount.shape(row[column])?.isNonzero }
@@ -240,7 +261,7 @@ extension OrderReader {
     private func meaning(_ text: String, _ column: Int) -> OrderStatus? {
         // A payment whose dispute was lost was made and taken back, so the order that it paid is worth nothing too.
         let isLostDispute = table.columns[column].normalised.contains("dispute") && text.lowercased() == "lost"
-        let found = isLostDispute ? .returned : StatusWords.meaning(text)
+        let found = isLostDispute ? .returned : StatusWords.meaningOfEntry(text)
         if columns.deliveryStatuses.contains(column) { return cancellationOrReturnStatus(text, found, column) }
         if saleStatuses.contains(ColumnName.normalised(text)) { return .sale }
         // A refund row is not an order, so `--sales` does not exclude it.
@@ -288,9 +309,16 @@ extension OrderReader {
         case .product(let price, let quantity):
             return moneyParser.product(row, price, quantity, &currency)
         case .parts(let plus, let minus):
-            guard let first = plus.first, var sum = moneyParser.minorUnits(row, first, &currency) else { return nil }
+            // In a sum such as `Cash + Card`, any part may be empty.
+            let filled =
+                columns.hasStatedSum
+                ? (plus + minus).first(where: { !row[$0].isEmpty && !row.isMergedCopy($0) }) : plus.first
+            guard let filled, let first = moneyParser.minorUnits(row, filled, &currency) else { return nil }
+            var sum = filled == plus[0] ? first : 0
             for column in plus.dropFirst() { sum += moneyParser.minorUnits(row, column, &currency) ?? 0 }
-            for column in minus { sum -= abs(moneyParser.minorUnits(row, column, &currency) ?? 0) }
+            // A discount makes a return smaller too.
+            let sign: Int64 = columns.hasStatedSum && sum < 0 ? -1 : 1
+            for column in minus { sum -= sign * abs(moneyParser.minorUnits(row, column, &currency) ?? 0) }
             return sum
         }
     }

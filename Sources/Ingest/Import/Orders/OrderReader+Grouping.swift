@@ -26,6 +26,12 @@ extension OrderReader {
                 return .success(lastOrder)
             }
             guard let customer, let time, let amount else { return .failure(missingValue(row, values)) }
+            if columns.groupsByDay, !values.isReturn, !standsAlone(row) {
+                let day = CivilTime.text(time + (values.time?.utcOffset ?? 0)).prefix(10)
+                let index = ledger.order("\(OrderLedger.key(customer))/\(day)", table: tableIndex, row: row.number)
+                lastOrder = index
+                return .success(index)
+            }
             // Derive the id from the row's content, so that another file with the same rows yields the same ids.
             // Identical orders are numbered in the order in which they appear.
             let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
@@ -57,6 +63,17 @@ extension OrderReader {
         let index = order(IDSpelling.number(text), customer, isSale ? time : nil, row)
         lastOrder = index
         return .success(index)
+    }
+
+    /// Returns whether the row has a mark that would cancel or refund all of its customer's day.
+    private func standsAlone(_ row: Row) -> Bool {
+        let flags = [columns.isCancelled, columns.isReturned].compactMap(\.self)
+        return flags.contains { ColumnProfile.isTicked(row.text($0)) } || isPayment(row)
+            || columns.cancelledAt.map { row[$0].isEmpty } == false
+    }
+
+    func isPayment(_ row: Row) -> Bool {
+        hasInvoices && columns.statuses.contains { StatusWords.isPayment(row.text($0)) && meanings.of(row, $0) == nil }
     }
 
     /// Returns the reason for excluding a row that has no order number and also lacks a customer, a time or an amount.

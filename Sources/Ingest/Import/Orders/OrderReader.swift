@@ -64,6 +64,10 @@ final class OrderReader {
     /// The statuses that the user excluded with `--no-sales`.
     let nonSaleStatuses: Set<String>
     let knownCustomers: KnownCustomers
+    let meanings: StatedMeanings
+    let tallies: ValueTallies
+    /// The column in which a row of spending has its amount.
+    private let spentColumn: Int?
     /// The store for customer attributes and order dimensions (such as categories), and the columns to read them from.
     var portraits: (store: ImportedPortraits, columns: [PortraitColumn])?
     /// The links between email addresses and accounts. This is set only if `identity` is configured.
@@ -95,6 +99,9 @@ final class OrderReader {
             && !statusValues.contains(where: StatusWords.isDocumentType)
         hasInvoices = statusValues.contains(where: StatusWords.isInvoice)
         header = table.columns.firstIndex { !$0.text.isEmpty }.map { ($0, Array(table.columns[$0].text.utf8)) }
+        meanings = StatedMeanings(table, choices)
+        tallies = ValueTallies(table, columns, meanings, separator: moneyParser.separators.values.max())
+        spentColumn = (table.rows as? AccountRows)?.flow.amounts?.spending
         inheritsCustomerFromAbove = choices.inheritsCustomerFromAbove
         saleStatuses = Set(choices.saleStatuses.map(ColumnName.normalised))
         unpaidSaleStatuses = saleStatuses.filter { StatusWords.meaning($0) == .open }
@@ -117,7 +124,7 @@ final class OrderReader {
         for (column, words) in unknownStatuses.sorted(by: { $0.key < $1.key }) {
             refusals.add(
                 columns.refundTable == nil
-                    ? ColumnFinder.unknownStatus(table, column, Array(words))
+                    ? ColumnFinder.unknownStatus(table, column, Array(words), meanings)
                     : unknownRefundStatus(column, words.sorted()))
         }
     }
@@ -129,8 +136,16 @@ final class OrderReader {
             reconciliation.read.rows += 1
             return reconciliation.leaveOut(Tally(rows: 1, 0, in: -1), as: .total, table: tableIndex, row: row.number)
         }
+        let (isOtherEntry, unknownBefore) = (meanings.isOtherEntry(row), unknownStatuses)
+        if isOtherEntry { (row.exclusion, lastOrder) = (row.exclusion ?? .spending, nil) }
         var values = values(row)
+        if isOtherEntry {
+            remember(customerOf: row, values)
+            readRefusals(row, values, order: nil)
+        }
         let reason = row.exclusion ?? record(row, &values)
+        // A subtotal may have its label in the status column.
+        if reason == .total { unknownStatuses = unknownBefore } else { tally(row, values, isLeftOut: reason != nil) }
         let amount = values.signed(values.amount ?? 0)
         reconciliation.read.add(rows: 1, amount, in: values.currency)
         if let reason {
@@ -146,6 +161,19 @@ final class OrderReader {
         guard let column else { return }
         unreadable.rows += 1
         unreadable.first = unreadable.first ?? (row.text(column), row.number, column)
+    }
+
+    private func tally(_ row: Row, _ values: RowValues, isLeftOut: Bool) {
+        if isLeftOut && values.time == nil && table.isDecoration(row) { return }
+        var (amount, currency) = (values.signed(values.amount ?? 0), values.currency)
+        if amount == 0, let column = spentColumn {
+            let like = row.isNumber(column) ? column : amountColumns[0]
+            amount = moneyParser.minorUnits(row.text(column), in: like, &currency) ?? 0
+        }
+        var meaning: RowMeaning = values.isReturn ? .refund : .sale
+        if isLeftOut || values.status == .gone || values.status == .open { meaning = .nothing }
+        if values.status == .returned && !values.isReturn && row.exclusion == nil { meaning = .refunded }
+        tallies.add(row, amount, in: currency, as: meaning, order: lastOrder)
     }
 
     /// Adds the row to its order and returns nil, or returns the reason for leaving it out. A row without a currency
@@ -175,9 +203,7 @@ final class OrderReader {
             return unpaid
         }
         guard shareCurrency(&values, with: index) else { return .otherCurrency }
-        if hasInvoices, columns.statuses.contains(where: { StatusWords.isPayment(row.text($0)) }) {
-            ledger.orders[index].isPayment = true
-        }
+        if isPayment(row) { ledger.orders[index].isPayment = true }
         if values.isPartlyRefunded { ledger.orders[index].isPartlyRefunded = true }
         var currency = values.currency
         let amount = values.amount.map {
@@ -405,14 +431,16 @@ final class OrderReader {
         if hasRefundStatus || time != ledger.orders[index].time { ledger.orders[index].deductionIsRefund = true }
         ledger.orders[index].deducted &+= abs(amount)
         ledger.orders[index].returnRows += 1
+        let isState = hasRefundStatus && statusesAreStates && !meanings.isRefund(row)
         ledger.returns.append(
             Return(
                 order: Int32(index),
-                original: (columns.originalOrderNumber ?? (row.refund == nil ? nil : columns.orderKey)).map {
+                original: (columns.originalOrderNumber ?? (row.refund?.isVoucher == false ? columns.orderKey : nil)).map
+                {
                     IDSpelling.number(row.text($0))
                 } ?? "",
                 isOriginalCertain: columns.originalOrderNumber != nil || row.refund?.namesSale == true,
-                statusDescribesOrder: hasRefundStatus && statusesAreStates && row.refund == nil && amount > 0,
+                statusDescribesOrder: isState && row.refund == nil && amount > 0,
                 time: time,
                 minorUnits: abs(amount), product: productName?(row).map(ledger.product) ?? -1,
                 row: Int32(row.number)))

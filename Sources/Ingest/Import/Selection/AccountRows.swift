@@ -4,7 +4,10 @@ import Tables
 
 final class AccountRows: RowSource {
     private let rows: any RowSource
-    private let flow: CashFlow
+    let flow: CashFlow
+    private let meanings: StatedMeanings
+    /// Whether the rows have the numbers of orders, and not those of their own vouchers.
+    private let namesOrders: Bool
     private let bill: PaymentBill?
     private let statuses: [Int]
     private let typeColumns: [Int]
@@ -18,7 +21,14 @@ final class AccountRows: RowSource {
 
     private init?(_ table: Table, _ choices: ImportChoices) {
         (rows, flow, bill) = (table.rows, CashFlow(table, choices), PaymentBill(table.columns))
-        if bill == nil && flow.column == nil || flow.doubt != nil { return nil }
+        let stated = StatedMeanings(table, choices)
+        let isDayBook = stated.columns.contains { column in
+            stated.namesSales(in: column)
+                && table.profiles[column].variety.contains { stated.of($0, in: column) == .sale }
+        }
+        if bill == nil && flow.column == nil && !isDayBook || flow.doubt != nil { return nil }
+        meanings = stated
+        namesOrders = table.columns.contains { $0.has(.order) }
         statuses = table.columns.indices.filter { table.columns[$0].has(.status) }
         typeColumns = table.columns.indices.filter { table.columns[$0].isType }
         moneyColumns = table.columns.indices.filter { table.columns[$0].hasAny(.money) }
@@ -50,10 +60,13 @@ final class AccountRows: RowSource {
         isInSummary = bill?.beginsSummary(row) == true
         if isInSummary || followsSummary || bill?.isComment(row) == true {
             row.exclusion = .total
-        } else if bill?.isOtherMovement(row) == true {
+        } else if bill?.isOtherMovement(row) == true || meanings.isOtherEntry(row) {
             row.exclusion = .spending
         } else if bill?.isRefund(row) == true {
             markRefund(row)
+        } else if meanings.isRefund(row) || flow.isSpending(row) && isCreditNote(row) && !isRefund(row) {
+            markRefund(row)
+            row.refund?.isVoucher = !namesOrders
         } else if flow.isSpending(row) {
             if isRefund(row) { markRefund(row) } else { row.exclusion = .spending }
         } else if flow.column != nil, isWalletRefund(row), !hasNegativeAmount(row) {
@@ -61,6 +74,10 @@ final class AccountRows: RowSource {
             row.exclusion = .spending
         }
         return row
+    }
+
+    private func isCreditNote(_ row: Row) -> Bool {
+        typeColumns.contains { meanings.of(row, $0) == nil && StatusWords.meaningOfEntry(row.text($0)) == .refund }
     }
 
     /// Returns whether a row of spending pays a customer back. A status such as `已全额退款` or `Refunded` instead describes a

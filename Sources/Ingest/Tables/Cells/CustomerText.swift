@@ -9,6 +9,8 @@ package enum CustomerText {
         if bytes.isEmpty || bytes.isPlaceholderID || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
         }
+        // Square joins the customers of a split payment with commas, even if there are none.
+        if bytes.allSatisfy({ $0 == 0x2C || $0 == 0x20 }) { return nil }
         var text = IDSpelling.customer(String(decoding: bytes, as: UTF8.self), isPhone: isPhone)
         // A spreadsheet may have turned a guest's 0 into 0.0.
         if text == "0" { return nil }

@@ -58,6 +58,25 @@ package enum StatusWords {
     /// Returns whether a ledger's kind of entry is money that a customer pays in, to settle an account or to top it up.
     package static func isMoneyPaidIn(_ text: String) -> Bool { isEntry(text, among: paidInEntries) }
 
+    /// Like `meaning`, but also knows the kinds of entry that are too vague to make a status column of their column.
+    package static func meaningOfEntry(_ text: String) -> OrderStatus? {
+        if let status = meaning(text) { return status }
+        if isEntry(text, among: ["credit memo"]) { return .refund }
+        return isEntry(text, among: saleEntries + ["sales receipt"]) ? .sale : nil
+    }
+
+    /// Returns whether a kind of entry looks like a sale, as `Invoice` and `Sales Export` do. It only raises a question.
+    package static func namesSale(_ text: String) -> Bool {
+        let words = ColumnName.normalised(text).split(separator: " ").map(String.init)
+        return !isBookkeeping(text) && !mentionsReturn(text) && !words.contains("purchase")
+            && words.contains { isSaleEntry($0) || isInvoice($0) }
+    }
+
+    /// Returns whether a kind of entry cannot be a further sale in a table that lists the sales themselves.
+    package static func isBookkeeping(_ text: String) -> Bool {
+        isEntry(text, among: ["journal", "journal entry", "contra", "sales order", "purchase order", "销售订单", "付款单"])
+    }
+
     /// A Chinese term may end a longer one. Any other must be the whole text, because a `Sales receipt` is a sale.
     private static func isEntry(_ text: String, among terms: [String]) -> Bool {
         let phrase = ColumnName.normalised(text)

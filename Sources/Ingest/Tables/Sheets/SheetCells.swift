@@ -10,6 +10,7 @@ final class SheetCells {
     /// Cells beyond this size are dropped, because the caller is about to refuse the sheet.
     private var maxSize = Int.max
     private var row = Row()
+    private let sides = LedgerSides()
 
     /// The last row of each vertically merged range, keyed by column and first row.
     private var mergedRanges: [Int: [Int: Int]] = [:]
@@ -34,6 +35,7 @@ final class SheetCells {
 
     func begin(_ row: Row, number: Int) {
         self.row = row
+        row.sides = sides
         row.begin(number)
         row.serialDateOffset = uses1904Dates ? 1_462 : 0
     }

@@ -151,6 +151,7 @@ extension Upload {
         json.number("reading", Int64(reading))
         json.strings("answers", answers)
         json.bool("remembered", hasRememberedAnswers)
+        json.bool("known_layout", hasKnownLayout)
         json.raw("progress", progress ?? Array("null".utf8))
         json.raw("result", result ?? Array("null".utf8))
         guard let failure else { return json.string("problem", nil) }

@@ -40,6 +40,8 @@ package struct Upload: Sendable {
     package var answers: [String] = []
     /// Whether they begin with those of an earlier upload.
     package var hasRememberedAnswers = false
+    /// Whether an upload with the same columns was sent before, so that their meaning has been confirmed.
+    package var hasKnownLayout = false
     /// The latest line of progress that `rfmd import --json` has printed, and its result.
     package var progress: [UInt8]?
     package var result: [UInt8]?

@@ -92,7 +92,8 @@ final class UploadCoordinator: UploadService {
                 throw UploadFailure(.stale, "'\(file.name)' has not been received in full")
             }
             if answers?.starts(with: job.upload.answers) != true { job.upload.hasRememberedAnswers = false }
-            (job.upload.answers, job.wantsRememberedAnswers) = (answers ?? [], answers == nil)
+            let hasMapping = job.upload.files.contains { ImportMappings.isMapping($0.name) }
+            (job.upload.answers, job.wantsRememberedAnswers) = (answers ?? [], answers == nil && !hasMapping)
             startReading(&job)
         }
     }
@@ -175,6 +176,8 @@ final class UploadCoordinator: UploadService {
     private func finishImport(_ job: inout Job, with result: UploadImport.Result) {
         (job.running, job.upload.progress, job.changedAt) = (nil, nil, TrustedClock.monotonic())
         job.layout = job.layout ?? result.layout
+        let (records, layout) = (self.records, job.layout)
+        job.upload.hasKnownLayout = records.contains { $0.isSent && $0.layout == layout }
         if exchange(&job.wantsRememberedAnswers, with: false),
             let earlier = records.first(where: { $0.layout == job.layout }), !earlier.answers.isEmpty
         {

@@ -1,0 +1,94 @@
+// Asks whether the rows that were counted as orders are orders. These checks never change a reading by themselves.
+import Model
+import Tables
+
+extension Question {
+    package static func grouping(in table: String) -> Question {
+        var question = values(
+            "order", "What is one order in \(table)?",
+            [(ImportChoices.customerDay, "a customer's rows of one day"), ("none", "each row")])
+        question.table = table
+        return question
+    }
+}
+
+extension Importer {
+    /// Fewer orders may be alike by chance.
+    private static let minDoubtedOrders = 5
+
+    /// Throws if entries that are no sales have been counted. Returns the doubts that need not stop a script.
+    func checkMeanings() throws(Refusal) -> [Refusal] {
+        var doubts: [Refusal?] = []
+        let byTable = Dictionary(grouping: reportedOrders.orders) { Int(ledger.orders[Int($0.ledgerIndex)].table) }
+        for (index, parsed) in tables.enumerated() {
+            for column in meanings[index].columns { doubts.append(checkKinds(in: column, meanings[index], parsed)) }
+            guard let orders = byTable[index], orders.count >= Self.minDoubtedOrders else { continue }
+            doubts.append(checkZeros(orders, parsed) ?? checkDays(orders, parsed))
+        }
+        try refusals.throwIfAny()
+        return doubts.compactMap(\.self)
+    }
+
+    private func checkKinds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) -> Refusal?
+    {
+        guard parsed.table.givesKindOfEntry(column.index), column.index != parsed.columns.salesOptionColumn else {
+            return nil
+        }
+        let stated = StatedMeanings(parsed.table, choices)
+        let open = column.values.filter { $0.beginsOrders && stated.of($0.text, in: column.index) == nil }
+        let sales = open.map(\.text).filter(StatusWords.namesSale)
+        let others = open.map(\.text).filter { !sales.contains($0) }
+        // Beside invoices, a payment counts only if its customer has none, and may then be a cash sale.
+        let hasInvoices = parsed.columns.statuses.contains(column.index) && sales.contains(where: StatusWords.isInvoice)
+        let isWrong = others.contains { StatusWords.isBookkeeping($0) || StatusWords.isPayment($0) && !hasInvoices }
+        let stops = stated.namesSales(in: column.index) ? !open.isEmpty : !sales.isEmpty && isWrong
+        guard stops || !sales.isEmpty && others.contains(where: StatusWords.isDocumentType) else { return nil }
+        let entries = (sales + others).map { value -> String in
+            let other: RowMeaning = StatusWords.meaningOfEntry(value) == .refund ? .refund : .nothing
+            return (sales.contains(value) ? RowMeaning.sale : other).entry(column.name, value)
+        }
+        let advice = entries.map { "--meaning \($0.shellQuoted)" }.joined(separator: " ")
+        let all = column.values.map { "'\($0.label)' (\($0.figures))" }.joined(separator: ", ")
+        let doubt = Refusal(
+            "\(meaning.name): '\(column.name)' has entries that may not be sales. Its values are \(all). Say whether "
+                + "each of the following is a sale, a refund or nothing, as in \(advice)",
+            asking: open.map { meaning.question(about: $0, in: column) })
+        if stops { refusals.add(doubt) }
+        return doubt
+    }
+
+    private func checkZeros(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Refusal? {
+        let (table, amount) = (parsed.table, parsed.columns.amount)
+        let zeros = orders.count { $0.amount == 0 }
+        let factors = [amount.columns[0], amount.quantity].compactMap(\.self)
+        // One part of the user's own sum may be zero in a sale too.
+        guard zeros * 2 > orders.count, !parsed.columns.hasStatedSum,
+            let column = factors.min(by: { table.profiles[$0].nonzeroRows < table.profiles[$1].nonzeroRows }),
+            StatedMeanings(table, choices).of("0", in: column) == nil
+        else { return nil }
+        let name = table.uniqueName(of: column)
+        let answers = [RowMeaning.nothing, .sale].map {
+            Question.Choice(name: $0.rawValue, detail: $0.detail, options: ["meaning": $0.entry(name, "0")])
+        }
+        let question = Question(option: "meaning", text: "What does a row with 0 in '\(name)' mean?", choices: answers)
+        return Refusal(
+            "\(table.name): \(zeros) of \(orders.count) orders have 0 in '\(name)', and may be visits without a "
+                + "purchase. Choose with \(question.advice)",
+            asking: [question.about(table, column: name, example: "0")])
+    }
+
+    private func checkDays(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Refusal? {
+        guard parsed.columns.orderKey == nil, !choices.isDeclaredAbsent(.order) else { return nil }
+        var visits: [String: Int] = [:]
+        for order in orders {
+            let entry = ledger.orders[Int(order.ledgerIndex)]
+            visits["\(entry.customer)/\(entry.day(of: order.time))", default: 0] += 1
+        }
+        let shared = orders.count - visits.values.count { $0 == 1 }
+        guard shared * 2 > orders.count else { return nil }
+        return Refusal(
+            "\(parsed.table.name): \(shared) of \(orders.count) rows share their customer and day with another row. If "
+                + "they are items of one order, pass --order \(ImportChoices.customerDay). Otherwise pass --order none",
+            asking: [.grouping(in: parsed.table.name)])
+    }
+}

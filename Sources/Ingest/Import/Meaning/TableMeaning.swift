@@ -1,0 +1,96 @@
+// Says what the rows of each table were taken to mean, so that the user can confirm or correct it.
+import Model
+import Tables
+
+package struct TableMeaning {
+    /// The raw values appear in the JSON output.
+    package enum Grouping: String {
+        case number, row
+        case customerDay = "customer-day"
+    }
+
+    package struct Value {
+        package let text: String
+        package let rows: Int
+        /// The sum of its rows, such as `EUR 12.00`.
+        package let total: String
+        /// This is `sale` if any of its rows counts.
+        package let meaning: RowMeaning
+        /// Whether an order that counts begins with this value.
+        let beginsOrders: Bool
+
+        package var label: String { text.isEmpty ? "(empty)" : text }
+        package var figures: String { "\(rows.counted("row")), \(total)" }
+    }
+
+    package struct Column {
+        let index: Int
+        package let name: String
+        package let isStatus: Bool
+        package let values: [Value]
+    }
+
+    package let name: String
+    package let grouping: Grouping
+    /// The columns of the amount, such as `Total − Discount`.
+    package let amount: String
+    package let columns: [Column]
+    package let unreadSums: [(name: String, sum: String)]
+
+    /// The lines of the report. They omit the values of the other short columns, which may be personal data.
+    package var text: String {
+        var text = ""
+        for column in columns where column.isStatus {
+            text += "  The values of '\(column.name)' mean (change them with --meaning)\n"
+            for value in column.values {
+                text += "    \(value.meaning.rawValue.padded(8))  \(value.label): \(value.figures)\n"
+            }
+        }
+        if !unreadSums.isEmpty { text += "  The unread numbers add up to\n" }
+        return text + unreadSums.map { "    \($0.name): \($0.sum)\n" }.joined()
+    }
+
+    package func question(about value: Value, in column: Column) -> Question {
+        let choices = RowMeaning.allCases.map {
+            Question.Choice(
+                name: $0.rawValue, detail: $0.detail, options: ["meaning": $0.entry(column.name, value.text)])
+        }
+        // The option goes on to name the value, because a refusal keeps one question for each option.
+        var question = Question(
+            option: "meaning \(column.name)=\(value.text)",
+            text: "What does '\(value.label)' in '\(column.name)' mean (\(value.figures))?", choices: choices,
+            table: name)
+        (question.column, question.example) = (column.name, value.text)
+        return question
+    }
+}
+
+extension Importer {
+    /// The meaning of each table. That of a table of refunds has no columns.
+    func findMeanings() -> [TableMeaning] {
+        var counts = ledger.orders.map { $0.isReplaced || $0.isCut }
+        for order in reportedOrders.orders { counts[Int(order.ledgerIndex)] = true }
+        func describe(_ value: ValueTallies.Value) -> TableMeaning.Value {
+            let sales = value.sales.filter { counts[$0.order] }
+            return TableMeaning.Value(
+                text: value.text, rows: value.tally.rows, total: total(of: value.tally),
+                meaning: sales.isEmpty ? value.refund ?? .nothing : .sale,
+                beginsOrders: sales.contains { Int(ledger.orders[$0.order].row) == $0.row })
+        }
+        return tables.map { parsed -> TableMeaning in
+            let (table, roles, contacts) = (parsed.table, parsed.columns, contactColumns(parsed))
+            let columns = parsed.tallies.short.filter { !contacts.contains($0.column) }.map { short in
+                let values: [TableMeaning.Value] = short.values.values.map(describe)
+                return TableMeaning.Column(
+                    index: short.column, name: table.uniqueName(of: short.column), isStatus: short.isStatus,
+                    values: values.sorted { ($1.rows, $0.text) < ($0.rows, $1.text) })
+            }
+            let read = readColumns(parsed)
+            let unread = parsed.tallies.numeric.filter { !read.contains($0.column) }
+            return TableMeaning(
+                name: table.name, grouping: roles.orderKey != nil ? .number : roles.groupsByDay ? .customerDay : .row,
+                amount: roles.amount.formula { table.columns[$0].text }, columns: columns,
+                unreadSums: unread.map { (name: table.uniqueName(of: $0.column), sum: money($0.hundredths, 2)) })
+        }
+    }
+}

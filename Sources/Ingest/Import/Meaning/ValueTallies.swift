@@ -1,0 +1,73 @@
+// Adds up a table's rows by each value of its short columns, and adds up its unread numbers, while the table is read.
+import Intake
+import Model
+import Tables
+
+final class ValueTallies {
+    final class Value {
+        let text: String
+        var tally = Tally()
+        /// Set if some of its rows were read as refunds, or as refunded.
+        var refund: RowMeaning?
+        /// Its first rows that were read as sales. Whether their orders count is decided after the last row.
+        var sales: [(order: Int, row: Int)] = []
+
+        init(_ text: String) { self.text = text }
+    }
+
+    /// The values by their hashes. `isStatus` is true if the column decides which rows count, or is likely to.
+    private(set) var short: [(column: Int, isStatus: Bool, values: [UInt64: Value])] = []
+    private(set) var numeric: [(column: Int, separator: UInt8, hundredths: Int64)] = []
+
+    private static let maxShortValues = 20
+    private static let maxSales = 1_000
+
+    init(_ table: Table, _ columns: Columns, _ meanings: StatedMeanings, separator: UInt8?) {
+        let used = Set(columns.used + columns.buyerColumns + columns.remarks)
+        let direction = (table.rows as? AccountRows)?.flow.direction?.column
+        for column in table.columns.indices where columns.refundTable == nil && !columns.amounts.contains(column) {
+            let (name, profile) = (table.columns[column], table.profiles[column])
+            let isFree = !used.contains(column) && !name.hasAny([.phone, .email, .time]) && !profile.isEmail
+            let isStatus =
+                (columns.statuses + meanings.columns).contains(column) || column == direction
+                || isFree && profile.filledRows > 0 && table.givesKindOfEntry(column)
+            let isShort = (1...Self.maxShortValues).contains(profile.valueCounts.count) && !profile.isMostlyDistinct
+            let varies = profile.valueCounts.count > 1 || profile.filledRows < profile.rows
+            if isStatus || isFree && isShort && varies && !profile.isTime && !table.holdsMoney(column) {
+                short.append((column, isStatus, [:]))
+            }
+            guard isFree, profile.isAmount, profile.nonzeroRows > 0, !profile.isYesOrNo,
+                table.holdsMoney(column) || !name.hasAny([.number, .incidental]) && !name.isIrrelevantNumber
+            else { continue }
+            let own = profile.variety.compactMap { $0.amountShape?.decimalSeparator }.max()
+            numeric.append((column, own ?? separator ?? 0x2E, 0))
+        }
+    }
+
+    /// `order` is the ledger index of the row's order, if the row was read as a sale.
+    func add(_ row: Row, _ amount: Int64, in currency: Int16, as meaning: RowMeaning, order: Int?) {
+        for index in short.indices {
+            let column = short[index].column
+            // The further items of an order often have neither a status nor an amount.
+            if row[column].isEmpty && amount == 0 { continue }
+            let hash = StableHash.of(row[column])
+            if short[index].values[hash] == nil, short[index].values.count < ColumnProfile.maxDistinctValues {
+                short[index].values[hash] = Value(row.text(column))
+            }
+            guard let value = short[index].values[hash] else { continue }
+            value.tally.add(rows: 1, amount, in: currency)
+            if meaning == .refund || meaning == .refunded { value.refund = meaning }
+            if meaning == .sale, let order, value.sales.count < Self.maxSales {
+                value.sales.append((order, row.number))
+            }
+        }
+        for index in numeric.indices {
+            let (column, separator, _) = numeric[index]
+            guard !row[column].isEmpty, !row.isMergedCopy(column),
+                let text = try? AmountText(row[column], decimalSeparator: row.isNumber(column) ? 0x2E : separator),
+                let units = try? text.number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: 2)
+            else { continue }
+            numeric[index].hundredths &+= units
+        }
+    }
+}

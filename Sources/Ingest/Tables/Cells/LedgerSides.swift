@@ -1,0 +1,22 @@
+// Turns amounts such as `50.00 Dr` and `12.00 Cr` into signed numbers. A sale is a debit in the customer's column and a
+// credit in that of the tax, so the side that a column mostly has is the positive one.
+
+final class LedgerSides {
+    /// Each row is counted once. A table is profiled in full before its orders are read, so the signs are final by then.
+    private var columns: [Int: (lastRow: Int, excessOfDebits: Int)] = [:]
+    private var hasDebits = false
+
+    /// Returns nil if the cell is not such an amount.
+    func number(_ cell: UnsafeRawBufferPointer, row: Int, column: Int, isNumber: Bool) -> [UInt8]? {
+        guard cell.count > 3, cell.last == UInt8(ascii: "r"), cell[0] &- 0x30 < 10 else { return nil }
+        let isDebit = cell.suffix(3).elementsEqual(" Dr".utf8)
+        // In a text without debits, `Cr` may stand for crore.
+        let isCredit = cell.suffix(3).elementsEqual(" Cr".utf8) && (isNumber || hasDebits)
+        let digits = UnsafeRawBufferPointer(rebasing: cell.dropLast(3))
+        guard isDebit || isCredit, CellAmount.shape(digits) != nil else { return nil }
+        var count = columns[column] ?? (lastRow: 0, excessOfDebits: 0)
+        if row > count.lastRow { count = (row, count.excessOfDebits + (isDebit ? 1 : -1)) }
+        (columns[column], hasDebits) = (count, hasDebits || isDebit)
+        return isDebit == (count.excessOfDebits >= 0) ? Array(digits) : [UInt8(ascii: "-")] + Array(digits)
+    }
+}

@@ -1,0 +1,144 @@
+// Tests how the meaning of a table's rows is reported, doubted and corrected.
+import Testing
+
+@testable import Import
+@testable import Tables
+
+@Suite struct MeaningTests {
+    private func read(_ text: String, _ meanings: [String] = [], _ columns: [ImportChoices.Role: String] = [:])
+        throws(Refusal) -> Importer
+    {
+        var choices = ImportChoices()
+        choices.columns = columns
+        for entry in meanings { try choices.addMeaning(entry) }
+        return try Importer.read([MemoryFile(text)], choices, currency: "EUR")
+    }
+
+    private func orders(_ text: String, _ meanings: [String] = [], _ columns: [ImportChoices.Role: String] = [:]) throws
+        -> [String]
+    {
+        ImportResults.orders(try read(text, meanings, columns).events)
+    }
+
+    private let book = """
+        Date,Customer,Vch Type,Vch No.,Amount
+        2025-03-13,ann,Sales Order,O1,30.00
+        2025-03-14,ann,Sales,1,30.00
+        2025-03-15,bo,Sales,2,20.00
+        2025-03-16,mill,Payment,P1,700.00
+        2025-03-17,bo,Sales,3,8.00
+
+        """
+    private let answers = ["Vch Type=Sales=sale", "vch type = payment = nothing", "Vch Type=Sales Order=nothing"]
+
+    @Test func aDayBookIsAskedAboutEveryKindThatWouldCount() throws {
+        let refusal = #expect(throws: Refusal.self) { try read(book) }
+        #expect(refusal?.questions.compactMap(\.example) == ["Sales", "Payment", "Sales Order"])
+        #expect(try orders(book, answers) == ["ann 30.00", "bo 20.00", "bo 8.00"])
+        let summary = try read(book, answers).summary
+        #expect(summary.contains("sale      Sales: 3 rows, EUR 58.00\n    nothing   Payment: 1 row, EUR 700.00\n"))
+    }
+
+    @Test func aNewKindIsAskedAboutUnlessAStarCoversIt() throws {
+        let next = book + "2025-03-18,cy,Xyzzy,X1,5.00\n"
+        let refusal = #expect(throws: Refusal.self) { try read(next, answers) }
+        #expect(refusal?.questions.compactMap(\.example) == ["Xyzzy"])
+        #expect(try orders(next, answers + ["Vch Type=*=nothing"]).count == 3)
+    }
+
+    @Test func aCreditNoteInTheOtherColumnReachesItsCustomerWhateverItsNumber() throws {
+        let text = """
+            Date,Customer,Type,Invoice No.,Debit Amount,Credit Amount
+            2025-03-14,ann,Sales,1,30.00,
+            2025-03-15,bo,Sales,2,20.00,
+            2025-03-16,ann,Receipt,1,,30.00
+            2025-03-17,bo,Credit Note,1,,5.00
+            """
+        #expect(try orders(text, [], [.amount: "Debit Amount"]) == ["ann 30.00", "bo 20.00 -5.00"])
+    }
+
+    @Test(
+        arguments: [
+            ("sale", ["ann 30.00", "ann 9.00"]), ("refund", ["ann 30.00 -9.00"]),
+            ("refunded", ["ann 30.00", "ann 9.00 -9.00"]), ("nothing", ["ann 30.00"]),
+        ], ["Status", "Xyzzy"])
+    func anyValueTakesAnyMeaning(expected: (String, [String]), column: String) throws {
+        let text =
+            "Order,Date,Customer,Total,\(column)\n1,2025-03-14,ann,30.00,paid\n2,2025-03-15,ann,9.00,\"a, b=c\"\n"
+        #expect(try orders(text, ["\(column)=a, b=c=\(expected.0)"]) == expected.1)
+    }
+
+    @Test(arguments: ["Sales=sale", "Vch Type=Sales=yes", "Typo=Sales=sale"])
+    func aMistypedMeaningIsRefused(entry: String) {
+        let refusal = #expect(throws: Refusal.self) { try read(book, [entry]) }
+        #expect(refusal?.message.hasPrefix("--meaning: ") == true)
+    }
+
+    @Test func itemsOfOneDayAreDoubtedAndCanBeJoined() throws {
+        let rows = ["14,ann,Tea,9", "14,bo,Tea,4", "14,ann,Cup,5", "14,ann,Lid,4", "15,ann,Tea,7", "15,ann,Cup,7"]
+        let text = "Date,Customer,Product,Amount\n" + rows.map { "2025-03-\($0).00\n" }.joined()
+        #expect(try read(text).doubts.last?.contains("--order customer-day") == true)
+        #expect(try read(text, [], [.order: "none"]).doubts.isEmpty)
+        #expect(try orders(text, [], [.order: "customer-day"]) == ["ann 18.00", "bo 4.00", "ann 14.00"])
+    }
+
+    @Test func rowsOfZeroAreDoubted() throws {
+        let rows = ["0", "0.00", "12.50", "0", "0", "7.50"].enumerated().map { "2025-03-2\($0),c\($0),\($1)\n" }
+        let text = "Date,Customer,Amount\n" + rows.joined()
+        #expect(try read(text).doubts.last?.contains("--meaning 'Amount=0=nothing'") == true)
+        #expect(try read(text, ["Amount=0=sale"]).doubts.isEmpty)
+        #expect(try orders(text, ["Amount=0=nothing"]) == ["c2 12.50", "c5 7.50"])
+    }
+
+    @Test func aTotalBeforeItsDiscountIsAskedAbout() throws {
+        let text =
+            "Order,Date,Customer,Total,Discount %,Discount amount\n1,2025-03-14,ann,80.00,25,20.00\n2,2025-03-15,bo,9.00,0,0.00\n"
+        #expect(ImportResults.refusal(text).contains("--amount 'Total - Discount amount' or --amount 'Total'"))
+        #expect(try orders(text, [], [.amount: "Total - Discount amount"]) == ["ann 60.00", "bo 9.00"])
+        #expect(try read(text.replacing("80.00", with: "60.00")).summary.contains("    Discount amount: 20.00\n"))
+    }
+
+    @Test func aSumMayHaveEmptyCellsAndRepeatAnOrdersTotal() throws {
+        let rows = "1,2025-03-14,ann,30.00,2.00\n1,2025-03-14,ann,30.00,2.00\n2,2025-03-15,bo,,9.00\n"
+        let text = "Order,Date,Customer,Total,Add-on\n" + rows
+        #expect(try orders(text, [], [.amount: "Total+Add-on"]) == ["ann 32.00", "bo 9.00"])
+    }
+
+    @Test(arguments: [("Dr", "Cr"), ("Cr", "Dr")])
+    func theRarerSideOfALedgerIsNegative(sale: String, refund: String) throws {
+        let rows = [
+            "3,2025-03-16,bo,5.00 \(refund)", "2,2025-03-15,bo,20.00 \(sale)", "1,2025-03-14,ann,30.00 \(sale)",
+        ]
+        let text = "Invoice,Date,Customer,Total\n" + rows.joined(separator: "\n")
+        #expect(try orders(text) == ["ann 30.00", "bo 20.00 -5.00"])
+    }
+
+    @Test func aRefundMayBeStatedInWords() throws {
+        let text =
+            "Order,Date,Customer,Total,Refunded\n1,2025-03-14,ann,30.00,not refunded\n2,2025-03-15,bo,9.00,refunded\n"
+        #expect(try orders(text) == ["ann 30.00", "bo 9.00 -9.00"])
+        #expect(try orders(text, [], [.refunded: "Refunded"]) == ["ann 30.00", "bo 9.00 -9.00"])
+    }
+
+    @Test func subtotalsAreNoStatuses() throws {
+        let text = """
+            Type,Date,Num,Customer,Amount
+            Invoice,2025-03-14,1,ann,30.00
+            Sales Receipt,2025-03-15,2,bo,20.00
+            Invoice,2025-03-16,3,cy,7.00
+            Credit Memo,2025-03-17,4,bo,-5.00
+            Total Mugs,,,,52.00
+            """
+        #expect(try orders(text) == ["ann 30.00", "bo 20.00 -5.00", "cy 7.00"])
+    }
+
+    @Test(arguments: ["未收金额", "Custo total"]) func neitherTheUnpaidRestNorTheCostIsADiscount(name: String) throws {
+        let rows = "1,2025-03-14,ann,30.00,21.00\n2,2025-03-15,bo,20.00,14.00\n3,2025-03-16,cy,9.00,9.00\n"
+        let importer = try read("Order,Date,Customer,Total,\(name)\n" + rows, [], [.amount: "Total"])
+        #expect(importer.doubts.isEmpty)
+    }
+
+    @Test func aCommaIsNoCustomer() throws {
+        #expect(try orders("Date,Customer ID,Total\n2025-03-14,C1,30.00\n2025-03-15,\", \",9.00\n") == ["C1 30.00"])
+    }
+}
