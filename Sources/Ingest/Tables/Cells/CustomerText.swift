@@ -4,7 +4,7 @@ import Model
 
 package enum CustomerText {
     /// Returns the normalised customer id, or nil if the cell identifies no customer: it is empty, `0`, `guest`, a
-    /// placeholder address, or too long for an id.
+    /// placeholder address, anonymised, or too long for an id.
     package static func identifier(_ bytes: UnsafeRawBufferPointer, isPhone: Bool = false) -> String? {
         if bytes.isEmpty || bytes.isPlaceholderID || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
@@ -12,10 +12,13 @@ package enum CustomerText {
         // Square joins the customers of a split payment with commas, even if there are none.
         if bytes.allSatisfy({ $0 == 0x2C || $0 == 0x20 }) { return nil }
         var text = IDSpelling.customer(String(decoding: bytes, as: UTF8.self), isPhone: isPhone)
-        // A spreadsheet may have turned a guest's 0 into 0.0.
-        if text == "0" { return nil }
+        // A spreadsheet may have turned a guest's 0 into 0.0, and WooCommerce anonymises a number as +00 000 0000.
+        if text.utf8.allSatisfy({ "0 +-()/.".utf8.contains($0) }) && bytes.contains(0x30) { return nil }
         if text.withUTF8({ UnsafeRawBufferPointer.isPlaceholderAddress(UnsafeRawBufferPointer($0)) }) { return nil }
         if bytes.contains(0x40) { return text }
+        if isPhone && bytes.contains(0x30) && !bytes.contains(where: { $0 &- 0x31 < 9 }) { return nil }
+        // WooCommerce anonymises a full name as `[deleted] [deleted]`, in the shop's language.
+        if bytes[0] == 0x5B, case let first = text.prefix(text.count / 2), text == "\(first) \(first)" { return nil }
         // Most ids end in a digit, and need no lookup in `anonymousNames`.
         let endsInDigit = bytes[bytes.count - 1] &- 0x30 < 10
         return !endsInDigit && bytes.count <= 32 && anonymousNames.contains(words(of: text)) ? nil : text
