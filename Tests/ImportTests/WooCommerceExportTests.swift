@@ -21,4 +21,12 @@ import Testing
         let text = "Order,Date,Customer,Total\n1,2025-03-14,[VIP] Ann,10.00\n2,2025-03-15,\(name),20.00\n"
         #expect(try ImportResults.orders(text) == ["[VIP] Ann 10.00"])
     }
+
+    @Test func taxesAndFeesAreNoProducts() throws {
+        let text = """
+            order_id,order_date,order_total,customer_id,tax_items,shipping_items,fee_items,coupon_items,line_item_1
+            1,2025-03-14,10.00,7,code:VAT,method_id:flat,name:Wrap,code:five,name:Cup|quantity:1
+            """
+        #expect(try Importer.read([MemoryFile(text)], currency: "EUR").tables[0].columns.product == 8)
+    }
 }

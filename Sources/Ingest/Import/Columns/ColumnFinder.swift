@@ -126,6 +126,7 @@ struct ColumnFinder {
         columns.product = plainestColumn { column in
             names[column].has(.item) && profiles[column].filledRows > 0 && !profiles[column].isAmount
                 && !names[column].hasAny([.quantity, .price, .amount, .status, .time])
+                && !ColumnFinder.otherItemHeaders.contains(names[column].normalised)
         }
         if case .column(let amount) = columns.amount {
             columns.price = numericColumns(.price, except: .total).first { $0 != amount }
@@ -238,6 +239,9 @@ struct ColumnFinder {
         guard let customer = customers.first else { return .noPurchases }
         return profiles[customer].isMostlyDistinct ? .customers : .unclear
     }
+
+    /// WooCommerce also calls these parts of an order items, although they are no products.
+    private static let otherItemHeaders = ["tax items", "shipping items", "fee items", "coupon items", "refund items"]
 
     /// Names of columns that hold a customer's number of orders.
     static let orderCountHeaders: Set<String> = [
