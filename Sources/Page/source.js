@@ -42,6 +42,7 @@ const DOUBTS = {
   missed: /could not be subtracted from any order/,
   overlap: /the buyer, the amount and the time of an order/,
   buyer: /^All orders have the same customer|^No customer has a second order/,
+  names: /has no customer ids or email addresses/,
 };
 
 /** @type {(text: string) => string} */

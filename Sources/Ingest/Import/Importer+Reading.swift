@@ -47,9 +47,18 @@ extension Importer {
         let ofTables: [String] = tables.flatMap(\.columns.doubts) + refundDoubts
         let all: [String] =
             ofTables
-            + [overlapWarning, singleCustomerWarning].compactMap(\.self)
+            + [overlapWarning, singleCustomerWarning, analyticsWarning].compactMap(\.self)
             + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
         return all + meaningDoubts.map { "\($0.message)." }
+    }
+
+    private var analyticsWarning: String? {
+        let named = tables.first { $0.table.analytics?.customer == $0.columns.customers[0] }
+        guard let table = named?.table else { return nil }
+        return "\(table.name) is WooCommerce's own export, which has no customer ids or email addresses. Its customers "
+            + "cannot be matched with webhooks, so they would count twice, and campaigns cannot reach them. For either, "
+            + "start with the file of an export plugin instead."
+            + (table.analytics?.total == nil ? " Its net sales also lack tax and shipping." : "")
     }
 
     private var singleCustomerWarning: String? {

@@ -34,10 +34,13 @@ package final class Row {
         package var namesSale: Bool
         /// Whether that number is the credit note's own, which a sale may have by chance.
         package var isVoucher = false
+        /// Whether the row states the sale's total and what is left of it, and so stands for all its refunds so far.
+        package var isCumulative: Bool
 
-        package init(number: String, namesSale: Bool) {
+        package init(number: String, namesSale: Bool, isCumulative: Bool = false) {
             self.number = number
             self.namesSale = namesSale
+            self.isCumulative = isCumulative
         }
     }
 

@@ -80,6 +80,7 @@ struct ColumnFinder {
         refusals.attempt { () throws(Refusal) in try checkCustomer(columns) }
         refusals.attempt { () throws(Refusal) in try checkTime(columns) }
         refusals.attempt { () throws(Refusal) in try checkCurrency(columns) }
+        table.analytics?.assignRoles(&columns, in: table)
         findGuestName(&columns)
         findOtherNames(&columns)
         return .orders(columns)
@@ -140,6 +141,7 @@ struct ColumnFinder {
     /// Returns the column that the user named for a role if this table has it, or else the one that its layout fixes.
     func userColumn(for role: ImportChoices.Role) -> Int? {
         if choices.isDeclaredAbsent(role) { return nil }
+        if role == .amount, let total = table.analytics?.total { return total }
         return choices.column(role, in: table) ?? (table.rows as? AccountRows)?.roles[role]
     }
 

@@ -14,9 +14,9 @@ struct TableEvidence {
     init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
         (self.table, self.columns) = (table, columns)
         for column in columns.amounts { separatorEvidence[column] = DecimalSeparatorEvidence() }
-        // Other amount columns use the same format as the order amount, so they are evidence too.
+        // Other amount columns use the same format as the order amount, so they are evidence too. WooCommerce's do not.
         let others = table.columns.indices.filter {
-            separatorEvidence[$0] == nil && table.profiles[$0].isAmount
+            separatorEvidence[$0] == nil && table.profiles[$0].isAmount && table.analytics == nil
                 && table.columns[$0].hasAny([.amount, .shipping, .tax, .price])
         }.prefix(6)
         for column in others { separatorEvidence[column] = DecimalSeparatorEvidence() }

@@ -321,7 +321,8 @@ struct FinalOrders {
     // MARK: Returns on separate rows
 
     /// Returns the indexes of the return rows that merely repeat the first row of their credit note. A table that
-    /// repeats an invoice's total on every row may do the same for credit notes.
+    /// repeats an invoice's total on every row may do the same for credit notes. Of a sale's cumulative returns, all but
+    /// the latest are repeats too.
     private func repeatedReturns(_ tables: [ParsedTable]) -> Set<Int> {
         let repeating = Set(
             ledger.orders.lazy.filter { $0.amount.rows > 1 && !tables[Int($0.table)].isSummed }.map(\.table))
@@ -330,7 +331,13 @@ struct FinalOrders {
             repeating.contains(ledger.orders[Int(creditNote)].table)
                 && rows.allSatisfy { ledger.returns[$0].repeats(ledger.returns[rows[0]]) }
         }
-        return Set(creditNotes.values.flatMap { $0.dropFirst() })
+        let returns = ledger.returns
+        let cumulative = returns.indices.filter {
+            returns[$0].isCumulative && !ledger.orders[Int(returns[$0].order)].isReplaced
+        }
+        let latestFirst = cumulative.sorted { (returns[$0].time ?? 0) > (returns[$1].time ?? 0) }
+        let bySale = Dictionary(grouping: latestFirst) { returns[$0].original }
+        return Set(creditNotes.values.flatMap { $0.dropFirst() }).union(bySale.values.flatMap { $0.dropFirst() })
     }
 
     /// Records the dates of refunds that share an order number with their sale. Their amounts have already been
@@ -440,6 +447,18 @@ struct FinalOrders {
                 return .orphanRefund
             }
             guard sales.haveSameCurrency(refund, orders[sale]) else { return .otherCurrency }
+            if refund.isCumulative {
+                // The sale's own row or an earlier import may have subtracted a part. That part needs only a date.
+                let shown = min(rest, orders[sale].returned)
+                if !ledger.orders[Int(orders[sale].ledgerIndex)].isEarlier {
+                    let id = known.eventID(creditNote.id, for: sale)
+                    add(shown - known.sums[sale, default: 0], at: refund.time, to: sale, source: refund.order, id: id)
+                }
+                rest -= shown
+                subtract(from: sale)
+                rest += shown
+                return rest > 0 ? .repeated : nil
+            }
             claim(of: ledger.orders[Int(orders[sale].ledgerIndex)].customer, named: sale)
             subtract(from: sale)
         } else {

@@ -11,6 +11,8 @@ struct KnownRefunds {
     /// The amounts that no return of the files has claimed so far. `sale` is an index into the final orders.
     private var unclaimed: [Moment: [(sale: Int, refund: EarlierOrder.Refund, isNumbered: Bool)]] = [:]
     private var counts: [Int: Int] = [:]
+    /// The sum of each sale's known refunds.
+    private(set) var sums: [Int: Int64] = [:]
     /// For each of the files' own sales, the sum of the refunds on days whose returns the files do not list.
     private(set) var unlisted: [Int: Int64] = [:]
 
@@ -22,6 +24,7 @@ struct KnownRefunds {
             let entry = ledger.orders[Int(order.ledgerIndex)]
             guard let refunds = earlier.refunds[order.ledgerIndex], !refunds.isEmpty else { continue }
             counts[sale] = refunds.count
+            sums[sale] = refunds.reduce(0) { $0 + $1.amount }
             let columns = tables[Int(entry.table)].columns
             // Each of these columns shows an order's whole refund.
             let totals = [columns.refunded, columns.refundList, columns.remaining, columns.returnedQuantity]

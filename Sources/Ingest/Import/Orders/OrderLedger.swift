@@ -118,6 +118,8 @@ struct Return {
     var listLayout: Columns.RefundTable.Layout?
     /// Whether the row has no amount, and refunds all that is left of its order.
     var isWhole = false
+    /// Whether the amount includes all earlier refunds of the sale.
+    var isCumulative = false
 
     func repeats(_ other: Return) -> Bool { (order, minorUnits, time) == (other.order, other.minorUnits, other.time) }
 }

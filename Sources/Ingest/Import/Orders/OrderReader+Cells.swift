@@ -34,7 +34,10 @@ extension OrderReader {
     func values(_ row: Row) -> RowValues {
         let (customer, time) = (customer(row), time(row))
         var currency = moneyParser.currency(row)
-        let amount = minorUnits(row, &currency)
+        var amount = minorUnits(row, &currency)
+        if row.refund?.isCumulative == true, let total = amount, let remaining = columns.remaining {
+            amount = moneyParser.minorUnits(row, remaining, &currency).map { $0 - abs(total) }
+        }
         // A footer may have arbitrary text in the status column. Do not refuse that text as an unknown status.
         let isFooter = time == nil && amount == nil || row.exclusion != nil
         var status =

@@ -443,7 +443,7 @@ final class OrderReader {
                 statusDescribesOrder: isState && row.refund == nil && amount > 0,
                 time: time,
                 minorUnits: abs(amount), product: productName?(row).map(ledger.product) ?? -1,
-                row: Int32(row.number)))
+                row: Int32(row.number), isCumulative: row.refund?.isCumulative == true))
     }
 }
 

@@ -59,6 +59,8 @@ final class Table {
     var listsRefunds = false
     /// Whether every row is a cancelled order. `TableSelection` decides this.
     var listsCancellations = false
+    /// Set if this is WooCommerce's own export.
+    var analytics: AnalyticsExport?
     private(set) var parsed = ParsedSample([])
 
     /// The number of rows that are sampled evenly. A very wide table has fewer, to save memory.

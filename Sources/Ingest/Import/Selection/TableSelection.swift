@@ -40,7 +40,8 @@ struct TableSelection {
 
     private mutating func markRefundsAndCancellations(isAlone: Bool) throws(Refusal) {
         for table in files.joined() { replace(table, with: try AccountRows.marking(table, choices)) }
-        for table in files.joined() where !(table.rows is AccountRows) {
+        for table in files.joined() { replace(table, with: try AnalyticsExport.marking(table, choices)) }
+        for table in files.joined() where !(table.rows is AccountRows) && table.analytics == nil {
             let others = files.joined().filter { !$0.hasSameColumns(table) }
             table.listsRefunds = try finder(table).listsRefunds(beside: others)
         }
