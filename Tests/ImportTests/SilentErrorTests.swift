@@ -25,11 +25,13 @@ import Testing
         #expect(ImportResults.refusal(table(header, cells)).contains("line 3 has more cells than the header"))
     }
 
-    @Test func aSplitAmountInEveryRowIsRefused() {
-        let text = table("Amount,Product", ["10,50,Cup", "5,50,Pot", "30,25,Cup"])
-        withKnownIssue("rows that are all alike cannot be told from a table whose last column has no name") {
-            #expect(ImportResults.refusal(text).contains("has more cells than the header"))
-        }
+    @Test(arguments: [
+        ("Amount,Product", ["10,50,Cup", "5,50,Pot", "30,25,Cup"]), ("Amount,Note", ["10,50,", "5,50,", "30,25,"]),
+        ("Amount,Note", ["10,5,", "5,5,gift", "30,25,"]), ("Total,Quantity", ["10,50,1", "5,50,2", "30,25,1"]),
+        ("Total,Tax,Product", ["10,50,1,68,Cup", "5,50,0,88,Pot", "30,25,4,83,Cup"]),
+    ])
+    func aSplitAmountInEveryRowIsRefused(header: String, cells: [String]) {
+        #expect(ImportResults.refusal(table(header, cells)).contains("line 2 has more cells than the header"))
     }
 
     @Test func aSplitCellAmongTheItemsIsRefused() {
@@ -58,6 +60,7 @@ import Testing
 
     @Test(arguments: [
         ("Total,Quantity", ["10,2,web", "20,1,shop", "30,1,web"]),
+        ("Quantity,Price,Total", ["1,10,10,", "2,10,20,", "2,15,30,"]),
         ("Total,Items", ["10,1,", "20,2,", "30,3,"]), ("Total", ["10.00,1", "20.00,2", "30.00,3"]),
         ("Total,Note", ["10,", "20,ring twice, then wait", "30,"]), ("Total", ["10", "20,call back", "30"]),
         ("Total", ["\"10,00\"", "\"20,00\"", "\"30,00\""]),
