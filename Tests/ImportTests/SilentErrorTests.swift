@@ -80,11 +80,16 @@ import Testing
         #expect(ImportResults.orders(try ImportResults.events(text) { $0.columns[.refunded] = "none" }) == all)
     }
 
-    @Test func refundsInPerCentOfMostOrdersAreRefused() {
-        let text = table("Amount,Refund %", ["10.00,100", "20.00,50", "30.00,"])
-        withKnownIssue("a rate in half of the rows cannot be told from a product's return rate") {
-            #expect(ImportResults.refusal(text).contains("gives refunds in per cent"))
-        }
+    @Test(arguments: [("Refund %", ""), ("Refund %", "0"), ("Refund %", "10"), ("Refund rate", "")])
+    func refundsInPerCentOfMostOrdersAreRefused(header: String, last: String) {
+        let text = table("Amount,\(header)", ["10.00,100", "20.00,50", "30.00,\(last)"])
+        #expect(ImportResults.refusal(text).contains("gives refunds in per cent"))
+    }
+
+    @Test func aRateInEveryRowGetsAWarning() throws {
+        let text = table("Amount,Refund rate", ["10.00,1", "20.00,0.5", "30.00,0"])
+        let report = try Importer.read([MemoryFile(text)], currency: "EUR").report
+        #expect(report.contains("Warning: 'Refund rate' is not subtracted"))
     }
 
     @Test func aRateThatHidesNoRefundIsIgnored() throws {

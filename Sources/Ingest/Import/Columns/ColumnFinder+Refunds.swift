@@ -61,7 +61,7 @@ extension ColumnFinder {
         guard !isSpecified(.refunded), columns.refunded ?? columns.remaining ?? columns.refundList == nil else {
             return
         }
-        try refuseRefundRates(columns)
+        try refuseRefundRates(&columns)
         guard case .column(let amount) = columns.amount else { return }
         let totals = table.parsed.numbers(amount)
         let statuses = table.sample.map { row in columns.statuses.map { StatusWords.meaning(row[$0]) } }
@@ -89,21 +89,28 @@ extension ColumnFinder {
     }
 
     /// Throws if the table gives its refunds only in per cent, because the orders would otherwise count in full.
-    private func refuseRefundRates(_ columns: Columns) throws(Refusal) {
+    private func refuseRefundRates(_ columns: inout Columns) throws(Refusal) {
         func isNonzeroNumber(_ cell: String) -> Bool {
             parseAmount(cell.replacing("%", with: ""))?.coefficient ?? 0 != 0
         }
-        let column = names.indices.first { column in
+        let rates = names.indices.filter { column in
             guard names[column].has(.returned), !names[column].isHypothetical, column != columns.isReturned,
                 !names[column].hasAny([.customer, .tax, .shipping, .converted]),
                 !names[column].isReason, !names[column].isIncidental,
                 isRate(column) || profiles[column].variety.contains(where: { $0.hasSuffix("%") && isNonzeroNumber($0) })
             else { return false }
-            // A rate in half of the rows or more is a statistic of the product or the customer.
-            let rows = table.sample.count { isNonzeroNumber($0[column]) }
-            return rows > 0 && rows * 2 < table.sample.count
+            return columns.returnedQuantity == nil && table.sample.contains { isNonzeroNumber($0[column]) }
         }
-        guard let column, columns.returnedQuantity == nil else { return }
+        // A `Return rate` that all rows have is more likely to describe the product or the customer.
+        let statistics = rates.filter { column in
+            names[column].mentions(Vocabulary.stems("=rate, quote, taux, tasa, 率")) && profiles[column].isMostlyFilled
+                && table.sample.count(where: { isNonzeroNumber($0[column]) }) * 2 >= table.sample.count
+        }
+        columns.doubts += statistics.map {
+            "'\(names[$0].text)' is not subtracted. If it gives the refunds of these orders, add a column "
+                + "'Refunded amount'. Otherwise pass --refunded none."
+        }
+        guard let column = rates.first(where: { !statistics.contains($0) }) else { return }
         throw Refusal(
             "\(table.name): '\(names[column].text)' gives refunds in per cent, but only amounts can be subtracted. Add a "
                 + "column 'Refunded amount', or pass --refunded none to ignore these percentages",
