@@ -109,6 +109,31 @@ import Testing
         #expect(try ImportResults.orders(table("Amount,\(header)", rows)) == all)
     }
 
+    // MARK: Items that mention a total
+
+    @Test(arguments: ["Shipping total", "Total Care Shampoo"], [true, false])
+    func anItemThatMentionsATotalIsAskedAbout(label: String, hasNumbers: Bool) throws {
+        let text = table("Product,Amount", ["Cup,10.00\n,,,\(label),4.00", "Pot,20.00", "Pan,25.00\n,,,Lid,5.00"])
+        func orders(_ answer: String) throws -> [String] {
+            let events = try ImportResults.events(text) {
+                $0.nonSaleStatuses = [answer]
+                if !hasNumbers { $0.columns[.order] = "none" }
+            }
+            return ImportResults.orders(events)
+        }
+        #expect(ImportResults.refusal(text).contains("'\(label)' in 'Product' may be a total or an item"))
+        #expect(try orders(Question.emptyList) == ["ann 14.00", "bo 20.00", "cy 30.00"])
+        #expect(try orders(label) == all)
+    }
+
+    @Test func aSumOfTheRowsAboveRaisesNoQuestion() throws {
+        let rows = [
+            "Cup,10.00\n,,,Till A total,10.00", "Pot,20.00",
+            "Pan,25.00\n,,,Lid,5.00\n,,,Order total,30.00\n,,,Till B total,50.00\n,,,Shop total,60.00",
+        ]
+        #expect(try ImportResults.orders(table("Product,Amount", rows)) == all)
+    }
+
     // MARK: Cash books and ledgers
 
     @Test(arguments: ["类型", "摘要"])

@@ -16,6 +16,8 @@ struct RowValues {
     var status: OrderStatus?
     var isPartlyRefunded: Bool
     var isReturn: Bool
+    /// Whether the row belongs to the order above it, although its product mentions a total.
+    var isFurtherItem = false
 
     /// Returns one of this row's amounts with the sign that it has in the report's totals: negative for a return, and
     /// positive for a reversed refund.

@@ -89,6 +89,7 @@ extension OrderReader {
     /// Returns whether the row is a further item of the order at `index`. In some tables, only the first item has the
     /// order number. The others repeat the customer and the time, or leave them empty as merged cells do.
     private func continues(_ index: Int, _ row: Row, _ values: RowValues) -> Bool {
+        if values.isFurtherItem { return true }
         // Without order numbers, a row that has an amount may be an order whose date was forgotten.
         guard columns.orderKey.map({ row[$0].isEmpty }) ?? (values.amount == nil && values.time == nil),
             let product = columns.product, !row[product].isEmpty, matches(values.customer, index)
@@ -153,7 +154,7 @@ extension OrderReader {
     }
 
     /// Returns whether the order belongs to the customer. It also returns true if either customer is unknown.
-    private func matches(_ customer: String?, _ index: Int) -> Bool {
+    func matches(_ customer: String?, _ index: Int) -> Bool {
         let existing = ledger.orders[index].customer
         guard let customer, existing >= 0 else { return true }
         return ledger.index(ofCustomer: customer) == existing

@@ -28,7 +28,11 @@ final class OrderReader {
     /// The count and sum of the amounts since the last subtotal that was recognised by its sum.
     private var rowsAbove: (count: Int, sum: Int64) = (0, 0)
     /// The sum of all amounts in the table so far.
-    private var runningTotal: Int64 = 0
+    private(set) var runningTotal: Int64 = 0
+    /// The values that `runningTotal` had at the start, and at each total among the items.
+    var sectionStarts: Set<Int64> = [0]
+    /// The products that mention a total, but are not the sum of the rows above them.
+    var doubtfulTotals: Set<String> = []
     /// Whether there has been a footer since the last row with a time or an order number.
     private var isInFooter = false
     /// The index of the previous row's order.
@@ -121,6 +125,7 @@ final class OrderReader {
             ledger.orders[index].customer = ledger.customer(name)
         }
         askAboutRemarks()
+        askAboutTotals()
         for (column, words) in unknownStatuses.sorted(by: { $0.key < $1.key }) {
             refusals.add(
                 columns.refundTable == nil
@@ -180,7 +185,7 @@ final class OrderReader {
     /// inherits the order's currency.
     private func record(_ row: Row, _ values: inout RowValues) -> ExclusionReason? {
         if let refunds = columns.refundTable { return recordRefund(row, &values, refunds) }
-        if isFooter(row, values) || isSubtotal(row, values.amount) { return .total }
+        if isFooter(row, values) || isTotalAmongItems(row, &values) || isSubtotal(row, values.amount) { return .total }
         remember(customerOf: row, values)
         let index: Int
         switch orderIndex(row, &values) {
