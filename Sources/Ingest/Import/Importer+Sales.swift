@@ -117,6 +117,30 @@ extension Importer {
             + "it, export the orders with both their ids and their numbers, and import them again\n"
     }
 
+    /// Takes those of the ledger's records to which the files add nothing but a later export time, and returns them with
+    /// that time. Overlapping files consist mostly of such sales, and matching them would take most of the import's time.
+    package func takeRepeatedSales(from records: inout [UInt64: [UInt8]], _ known: KnownSales)
+        -> [Int32: (key: UInt64, value: [UInt8])]
+    {
+        if sources.payments || records.isEmpty { return [:] }
+        let reporter = SaleReporter(self, known)
+        var repeated: [Int32: (key: UInt64, value: [UInt8])] = [:]
+        for order in reportedOrders.orders {
+            let sale = Sale(reporter.report(of: (order, .counts)))
+            guard let record = records[sale.key] else { continue }
+            let encoded = sale.encoded
+            if record != encoded {
+                guard var old = Sale(key: sale.key, encoded: record), old.updatedAt <= sale.updatedAt else { continue }
+                old.updatedAt = sale.updatedAt
+                old.reports[0].updatedAt = sale.updatedAt
+                if old != sale { continue }
+            }
+            repeated[order.ledgerIndex] = (sale.key, encoded)
+            records[sale.key] = nil
+        }
+        return repeated
+    }
+
     /// Enters the imported orders in the intake's ledger, whose changes the caller must store.
     package func enterSales(in known: KnownSales) {
         var reporter = SaleReporter(self, known)

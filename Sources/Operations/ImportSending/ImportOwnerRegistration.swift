@@ -32,8 +32,10 @@ struct ImportOwnerRegistration {
     /// Returns true if another source may report any of these sales.
     func expectsOtherSources(_ importer: Importer) -> Bool {
         configuration.settings.beginsWithImport || importer.expectsOtherSources
-            || configuration.inputSources.contains { $0.sales?.hasOtherSources == true }
+            || hasSeveralSources
     }
+
+    private var hasSeveralSources: Bool { configuration.inputSources.contains { $0.sales?.hasOtherSources == true } }
 
     /// Returns true if the intake's ledger concerns the files. It costs the intake memory, so a large installation with
     /// a single source and a single name for each order has none.
@@ -46,8 +48,11 @@ struct ImportOwnerRegistration {
 
     func knownSales(for importer: Importer) throws(TransportFailure) -> KnownSales {
         try stored.catchUp()
-        var known = configuration.knownSales(stored.ledger(), ofShop: shopName)
+        var known = configuration.knownSales(SaleLedger(), ofShop: shopName)
         (known.owners, known.needsAllSales) = (stored.owners, expectsOtherSources(importer))
+        var records = stored.saleRecords
+        if !hasSeveralSources { known.repeated = importer.takeRepeatedSales(from: &records, known) }
+        for key in records.keys.sorted() { known.sales.load(records[key], as: key) }
         return known
     }
 
@@ -81,6 +86,9 @@ struct ImportOwnerRegistration {
                 // can be overwritten.
                 let known = try knownSales(for: importer)
                 importer.enterSales(in: known)
+                for (_, sale) in known.repeated.sorted(by: { $0.key < $1.key }) {
+                    try write(IntakeStateRecord.sale(key: sale.key, value: sale.value).key, sale.value)
+                }
                 for (key, sale) in known.sales.takeChanges() {
                     // An empty value deletes a sale, and the intake replaces it with a tombstone when it expires.
                     try write(IntakeStateRecord.sale(key: key, value: sale).key, sale ?? [])

@@ -336,6 +336,7 @@ package struct ImportSender {
         let producer = try client.producer(name: "import")
         defer { producer.close() }
         var count = 0
+        let isForWorkers = topic == configuration.outputs.events
         try mark(.importBegins, of: importer, in: topic, producer)
         try importer.forEachEvent { (event) throws(TransportFailure) in
             let key = Array(event.customer.utf8)
@@ -343,7 +344,7 @@ package struct ImportSender {
             // In the intake's output topic, use the event time as the Kafka timestamp. If backfill records carried the
             // current time, timers would fire before the live sources were read. In other topics, use the current time,
             // because retention may delete records with old timestamps.
-            let timestamp = topic == configuration.outputs.events ? event.time : nil
+            let timestamp = isForWorkers ? event.time : nil
             try producer.send(
                 to: TopicPartition(topic: topic, partition: index), key: key, value: event.json,
                 headers: [

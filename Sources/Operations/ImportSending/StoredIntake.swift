@@ -11,7 +11,7 @@ final class StoredIntake {
     private let live: LiveTopics
     private var nextOffset: Int64 = 0
     private var aliasRecords: [Digest: AliasTable.Alias] = [:]
-    private var saleRecords: [UInt64: [UInt8]] = [:]
+    private(set) var saleRecords: [UInt64: [UInt8]] = [:]
     /// Lets the owners share the bytes of each customer's id.
     private var customers: Set<String> = []
     /// The owners by shop and order id. Anonymous orders are left out.
@@ -22,13 +22,6 @@ final class StoredIntake {
     var exists: Bool { live.counts[live.outputs.intake] != nil }
 
     var aliases: AliasTable { AliasTable(aliasRecords.values) }
-
-    /// Returns a new ledger, which has none of the changes that were made to an earlier one.
-    func ledger() -> SaleLedger {
-        let ledger = SaleLedger()
-        for key in saleRecords.keys.sorted() { ledger.load(saleRecords[key], as: key) }
-        return ledger
-    }
 
     /// Reads the records that have been written since the last call.
     func catchUp() throws(TransportFailure) {

@@ -24,6 +24,8 @@ package struct KnownSales {
     package var isOnlyShop = true
     /// False if no second source is in sight, so that the ledger needs only the orders that have a further name.
     package var needsAllSales = true
+    /// The records of the sales that the files only repeat, by ledger index. They are not in `sales`.
+    package var repeated: [Int32: (key: UInt64, value: [UInt8])] = [:]
 
     package init(_ sales: SaleLedger = SaleLedger(isStored: false)) { self.sales = sales }
 

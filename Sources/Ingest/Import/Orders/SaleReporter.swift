@@ -22,7 +22,8 @@ struct SaleReporter {
     var entries: [Entry] {
         let reported = importer.reportedOrders
         let anonymous = reported.anonymousPayments.sorted { $0.key < $1.key }.map(\.value)
-        return (reported.orders + anonymous).map { ($0, .counts) } + reported.cancellations.map { ($0, .gone) }
+        let orders = reported.orders.filter { known.repeated[$0.ledgerIndex] == nil }
+        return (orders + anonymous).map { ($0, .counts) } + reported.cancellations.map { ($0, .gone) }
     }
 
     /// Returns nil for a report that is not from the files.

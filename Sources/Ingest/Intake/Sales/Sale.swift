@@ -117,7 +117,7 @@ package struct Sale: Equatable, Sendable {
 
 extension Sale {
     /// Begins a sale with its first report.
-    init(_ report: SaleReport) {
+    package init(_ report: SaleReport) {
         let key = Digest(of: Array("\(report.role) \(report.shop) \(report.id) \(report.occurredAt)".utf8)).low
         self.init(key: key, orderID: report.id, updatedAt: report.updatedAt, reports: [report])
     }

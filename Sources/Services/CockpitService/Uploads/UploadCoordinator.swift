@@ -183,7 +183,8 @@ final class UploadCoordinator: UploadService {
         {
             job.upload.answers = earlier.answers(for: job.upload.files.map(\.name))
             job.upload.hasRememberedAnswers = true
-            return startImport(&job)
+            // The files may have shown the same by themselves, as they usually do for the format of numbers.
+            if !job.upload.answers.allSatisfy(result.answersToRemember.contains) { return startImport(&job) }
         }
         if job.upload.state == .sending, let refusal = result.refusal {
             // The files were read before, so the cause lies elsewhere and may pass, as when the intake is behind.
