@@ -54,7 +54,7 @@ class Terminal:
 
 
 @contextlib.contextmanager
-def serving_at_terminal(shop: Shop, **environment: str) -> Iterator[Terminal]:
+def serving_at_terminal(shop: Shop, *arguments: str, **environment: str) -> Iterator[Terminal]:
     """Ends with Ctrl-C."""
     ours, theirs = pty.openpty()
 
@@ -63,7 +63,7 @@ def serving_at_terminal(shop: Shop, **environment: str) -> Iterator[Terminal]:
         signal.signal(signal.SIGINT, signal.SIG_DFL)
 
     process = subprocess.Popen(
-        [*TIED, RFMD, "serve"], cwd=shop.folder, env=shop.environment | environment, preexec_fn=prepare)
+        [*TIED, RFMD, "serve", *arguments], cwd=shop.folder, env=shop.environment | environment, preexec_fn=prepare)
     os.close(theirs)
     try:
         yield Terminal(ours)
@@ -143,6 +143,17 @@ def test_a_new_shop_is_set_up(shop: Shop) -> None:
             raise AssertionError(f"the second shop has printed:\n{second.log}") from error
         finally:
             second.close()
+
+
+def test_the_first_file_is_read_in_the_zone_that_was_typed(shop: Shop) -> None:
+    (export := shop.folder / "days.csv").write_text("customer_id,date,amount\nann,2024-03-01,12.50\n")
+    with default_ports(), socket.socket() as squatter:
+        with contextlib.suppress(OSError):
+            squatter.bind(("127.0.0.1", 9473))
+        with serving_at_terminal(shop, str(export), "--currency", "USD") as terminal:
+            terminal.answer("zone", "America/Chicago")
+            terminal.await_text(WELCOME)
+            expect_words(shop.rfmd(f"import {export} --compare"), "1 order is already known")
 
 
 def test_a_script_must_name_the_currency(shop: Shop) -> None:

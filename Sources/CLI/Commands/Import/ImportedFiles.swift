@@ -19,7 +19,7 @@ struct ImportedFiles {
     let options: [(name: String, value: String?)]
     /// The command line together with the answers that the files were read with.
     let invocation: Invocation
-    let answers: ImportAnswers
+    var answers: ImportAnswers
     /// A digest of the tables' headers, which is the same for the next export of the same system.
     let layout: Digest?
 

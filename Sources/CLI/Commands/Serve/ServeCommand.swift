@@ -149,6 +149,8 @@ enum ServeCommand {
         (record.isSent, record.doubtsAmount) = (true, files.importer.doubtsAmount)
         (record.new, record.changed, record.known) = comparison.counts
         (record.layout, record.answers) = (files.layout?.description ?? "", ImportAnswers.remembered(from: files))
+        // If the shop's zone is corrected, later uploads must follow it.
+        record.answers.removeAll { $0 == "zone=\(settings.time.zone.value)" }
         do { try UploadStore(in: settings.cockpit.folder.value).save(record) } catch {
             printError("rfmd serve: the import is missing from the list of uploads: \(error.text)\n")
         }

@@ -26,9 +26,12 @@ struct ShopSetup {
     static func writeConfiguration(_ invocation: Invocation, _ exports: ImportedFiles.Opened?) throws -> ImportedFiles?
     {
         let (file, terminal) = (try NewConfigurationFile(invocation.configPath), Prompt())
-        let imported = try exports.map {
-            try ImportedFiles.read($0.files, unread: $0.unread, invocation, nil, isNewShop: true, asking: terminal)
+        func read(_ invocation: Invocation) throws -> ImportedFiles? {
+            try exports.map {
+                try ImportedFiles.read($0.files, unread: $0.unread, invocation, nil, isNewShop: true, asking: terminal)
+            }
         }
+        let imported = try read(invocation)
         let locale = try ShopLocale(invocation, Configuration.adaptive.settings, imported, [], asking: terminal)
         guard let currency = locale.currency else {
             throw invocation.usageError(
@@ -43,7 +46,14 @@ struct ShopSetup {
         try file.write(setup.text, .terminal)
         printOut(
             "Wrote \(invocation.absoluteConfigPath), with the currency \(currency) and the time zone \(setup.zone).\n")
-        return imported
+        guard let first = imported, first.invocation.value("zone") == nil else { return imported }
+        // Dates without a time were read as UTC, whereas every later file is read in the shop's zone.
+        var answered = first.invocation
+        answered.values["zone"] = setup.zone
+        answered.repeated["zone"] = [setup.zone]
+        var again = try read(answered)
+        again?.answers = first.answers
+        return again
     }
 
     /// Lets several shops run on one machine.
