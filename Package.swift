@@ -123,7 +123,7 @@ let package = Package(
 
         // Insight: answers questions about customers.
         library("Insight/Analysis", ["Model", "Rules", "Engine", "Codec"], optimised),
-        library("Insight/History", ["Disk", "SQLite"]),
+        library("Insight/History", ["Model", "Disk", "SQLite"]),
         library(
             "Insight/Reporting",
             [

@@ -107,11 +107,11 @@ struct RefundTableTests {
         var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
         environment.currency = "EUR"
         let time: Int64 = 1_742_040_000_000
-        environment.earlierOrders = { _, _ in
-            [
+        environment.earlierOrders = { _, _, _ in
+            EarlierOrder.Found([
                 EarlierOrder(
                     id: "2", customer: "K2", time: time, updatedAt: time, amount: 6_000, returned: 0, currency: "EUR")
-            ]
+            ])
         }
         let importer = try Importer([MemoryFile("refunds.csv", Array(refunds.utf8))], ImportChoices(), environment)
         #expect(importer.orderTotals == ["K2 60.00 -\(refunds.contains("amount") ? 15 : 60).00"])

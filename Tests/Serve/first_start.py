@@ -190,8 +190,7 @@ def test_the_same_export_is_not_read_by_other_columns(shop: Shop) -> None:
     shop.wait_for("the same orders", lambda: shop.totals() == totals)
 
 
-def the_same_export_in_another_zone(shop: Shop) -> None:
-    """ServeTests knows that the last step fails."""
+def test_the_same_export_in_another_zone(shop: Shop) -> None:
     export = shop.folder / "till.csv"
     export.write_text("customer_id,time,amount\nann,2024-03-01 09:10,12.50\n")
     shop.configure(cockpit=shop.settings["cockpit"] | {"uploads": True}, partitions=1)

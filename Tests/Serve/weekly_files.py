@@ -248,19 +248,3 @@ def test_a_file_with_a_stray_row_can_be_corrected(shop: Shop) -> None:
     run(shop, ORDERS + week + "1006,6,2025-12-16 10:00,5.00,0,paid\n")
     later = "1005,5,2025-03-15 10:00,38.00,0,paid\n1007,7,2025-03-20 10:00,5.00,0,paid\n"
     expect(counts(run(shop, ORDERS + later))[1], (1, "-12.00"))
-
-
-# Known faults, which ServeTests.swift expects
-
-
-def expect_change(result: dict, amount: str) -> None:
-    changed = counts(result)[1]
-    assert changed == (1, amount), f"a change is lost: {changed}"
-
-
-def a_second_credit_note_without_a_number(shop: Shop) -> None:
-    """The files do not overlap, but two equal returns of one customer and day are divided between them."""
-    shop.start()
-    header = "Customer ID,Date,Amount\n"
-    run(shop, header + "7,2025-03-13,50.00\n8,2025-03-14,20.00\n7,2025-03-17,-10.00\n")
-    expect_change(run(shop, header + "7,2025-03-17,-10.00\n8,2025-03-18,30.00\n9,2025-03-19,30.00\n"), "-10.00")

@@ -19,6 +19,7 @@ import Testing
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
+    @Test func aFileThatDisagreesWithEarlierOnesRaisesAQuestion() throws { try run("conflicts") }
     @Test func randomFilesCauseTheOraclesEventsDespiteKills() throws { try run("random_files") }
     @Test func maintenanceBetweenTwoFilesWarnsOfNobody() throws { try run("between_files") }
     @Test func theFirstFitIsSilentOrCountsItsEvents() throws { try run("first_fit") }
@@ -39,22 +40,6 @@ import Testing
 
     @Test(.enabled(if: geteuid() == 0)) func anImportByRootKeepsTheRevenueOfGuests() throws {
         try run("uploads.guests_in_an_import_by_root")
-    }
-
-    @Test func weeklyFilesKeepEveryChange() throws {
-        try withKnownIssue("an import takes a refund for one that rfmd has had") {
-            try run("weekly_files.a_second_credit_note_without_a_number")
-        } matching: {
-            $0.comments.contains { $0.rawValue.contains("AssertionError: a change is lost") }
-        }
-    }
-
-    @Test func anExportCountsOnceInAnyZone() throws {
-        try withKnownIssue("an order without a number is known by its time, and a changed zone is not refused") {
-            try run("first_start.the_same_export_in_another_zone")
-        } matching: {
-            $0.comments.contains { $0.rawValue.contains("AssertionError: the order counts twice") }
-        }
     }
 
     /// The schedules only wait, so the other scenarios run meanwhile.

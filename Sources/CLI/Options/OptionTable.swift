@@ -57,6 +57,11 @@ package enum OptionTable {
         Option(
             "overlap", "proven|likely|all|none",
             help: "which of a payment provider's rows repeat the shop's orders (default: proven)"),
+        Option(
+            "earlier", "ANSWERS",
+            help:
+                "how to settle conflicts with earlier files, such as zone=same,missing=cancel; 'ask' stops at a conflict"
+        ),
         Option("shop", "NAME", help: "the shop that the orders belong to, if several are configured, or 'none'"),
         Option(
             "named-once",

@@ -37,6 +37,7 @@ package struct ImportChoices: Sendable {
     package var discounts: DiscountForm?
     /// Which of a payment provider's rows repeat the shop's orders.
     package var overlap: SaleOverlap?
+    package var conflicts = OrderConflicts()
     /// True for `--overlap none`, with which every table has sales of its own.
     package var keepsSalesApart = false
     /// True if the provider's input has `overlap: none`. That has the same effect, if a table has payments.

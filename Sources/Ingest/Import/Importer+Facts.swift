@@ -112,7 +112,8 @@ extension Importer {
         return (
             finalOrders.orders.count(where: isKept),
             finalOrders.returns.count { isKept(finalOrders.orders[Int($0.order)]) }
-                + finalOrders.amended.flatMap(\.refunds).count, cancellations.count(where: isKept)
+                + finalOrders.amended.flatMap(\.refunds).count,
+            cancellations.count(where: isKept) + withdrawnOrders.count
         )
     }
 }

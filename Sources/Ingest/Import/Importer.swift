@@ -84,6 +84,14 @@ struct ParsedTable {
     }
 
     func addsUpRows(of order: Order) -> Bool { !startsWithTotal && (isSummed || !order.amount.isUniform) }
+
+    /// Returns an order's amount before refunds, its parts, and whether its negative rows are a refund or a discount.
+    func amounts(of order: Order) -> (sale: Int64, rows: Int64, shipping: Int64, isRefund: Bool) {
+        let rows = addsUpRows(of: order) ? order.amount.sum : order.amount.first
+        let shipping = order.shipping.isUniform ? order.shipping.first : order.shipping.sum
+        let isRefund = order.deductionIsRefund || order.deducted >= rows &+ shipping
+        return (rows &+ shipping &- (isRefund ? 0 : order.deducted), rows, shipping, isRefund)
+    }
 }
 
 package final class Importer {
@@ -103,6 +111,7 @@ package final class Importer {
     /// The final orders as each table reports them, before payments are joined to the orders that they paid.
     private(set) var reportedOrders: FinalOrders
     var joinResult = JoinResult()
+    private(set) var earlier = EarlierOrders()
     package internal(set) var liveSales = LiveSales()
     /// One of the payments of each order that has been joined, by ledger index.
     var paymentsByOrder: [Int32: Int32] = [:]
@@ -170,11 +179,6 @@ package final class Importer {
         resolveAliases()
         // A list of cancelled orders supersedes every table that has the same orders.
         ledger.resolveDuplicates(tables.map { $0.table.listsCancellations ? .max : $0.exportTime }, layouts)
-        var earlier = EarlierOrders()
-        if let lookup = environment.earlierOrders {
-            earlier = try EarlierOrders(ledger, tables, environment.prefixes, lookup)
-        }
-        ledger.sharedNumbers.find(in: ledger)
         let sums = FinalOrders.sumsRows(ledger, tables)
         let startsWithTotal = FinalOrders.startsWithTotal(ledger, tables)
         for index in tables.indices {
@@ -182,6 +186,10 @@ package final class Importer {
             let repeatsRefunds = sums[index] && FinalOrders.repeatsRefunds(ledger, tables[index], tableIndex: index)
             tables[index].repeatsRefunds = repeatsRefunds
         }
+        if let lookup = environment.earlierOrders, refusals.isEmpty {
+            earlier = try EarlierOrders(ledger, tables, environment.prefixes, choices.conflicts, lookup)
+        }
+        ledger.sharedNumbers.find(in: ledger)
         reportedOrders = FinalOrders(ledger, tables, now: environment.now, earlier)
         setFinalOrders(reportedOrders)
         refusals.attempt(about: .currency, refuseWithoutCurrency)

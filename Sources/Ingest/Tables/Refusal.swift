@@ -30,6 +30,8 @@ package final class Refusals {
 
     package init() {}
 
+    package var isEmpty: Bool { messages.isEmpty }
+
     package func add(_ refusal: @autoclosure () -> Refusal, about option: Option? = nil) {
         if let option, !options.insert(option).inserted { return }
         let refusal = refusal()

@@ -1,6 +1,8 @@
 // Stores the confirmed uploads, the answers that each leaves for the next file with the same columns, and the sales that
-// imports left out for having no customer. The file is created when it is first written.
+// imports left out for having no customer. It also notes which columns the file of each imported order had. The file is
+// created when it is first written.
 import Glibc
+import Model
 
 package struct UploadRecord: Sendable, Equatable {
     package var id: String
@@ -29,6 +31,7 @@ package struct UploadStore: Sendable {
     package static let capacity = 1_000
     private static let schema = """
         CREATE TABLE IF NOT EXISTS guests (at INTEGER PRIMARY KEY, count INTEGER, amount INTEGER);
+        CREATE TABLE IF NOT EXISTS orders (layout INTEGER, at INTEGER, tag INTEGER, PRIMARY KEY (layout, at, tag)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS uploads (
             id TEXT UNIQUE, at INTEGER, author TEXT, files BLOB, sent INTEGER, new INTEGER, changed INTEGER,
             known INTEGER, doubts_amount INTEGER, layout TEXT, answers BLOB)
@@ -88,11 +91,50 @@ package struct UploadStore: Sendable {
         }
     }
 
+    package func save(_ orders: [(id: String, time: Int64)], of layout: Digest) throws(DatabaseFailure) {
+        let database = try open()
+        try database.transaction { () throws(DatabaseFailure) in
+            for (id, time) in orders {
+                try database.run(
+                    "INSERT OR IGNORE INTO orders VALUES (?, ?, ?)", Self.key(layout), .number(time),
+                    .number(Self.tag(id)))
+            }
+        }
+    }
+
+    /// Says whether only files of other layouts are known, and which order ids of a period this layout has had. As long
+    /// as no other layout is known, all orders are taken for this one's, including those of release 0.5.0.
+    package func orders(of layout: Digest, in period: ClosedRange<Int64>) throws(DatabaseFailure)
+        -> (isNew: Bool, contains: (String) -> Bool)
+    {
+        if access(path, F_OK) != 0, errno == ENOENT { return (false, { _ in true }) }
+        let database = try open()
+        var (hasOwn, hasOthers) = (false, false)
+        try database.run(
+            "SELECT layout = ? FROM uploads WHERE sent UNION SELECT layout = ? FROM (SELECT DISTINCT layout FROM orders)",
+            .text(layout.description), Self.key(layout)
+        ) { row in
+            if row.number(0) != 0 { hasOwn = true } else { hasOthers = true }
+        }
+        if !hasOthers { return (false, { _ in true }) }
+        var tags: Set<Int64> = []
+        try database.run(
+            "SELECT tag FROM orders WHERE layout = ? AND at BETWEEN ? AND ?", Self.key(layout),
+            .number(period.lowerBound), .number(period.upperBound)
+        ) { tags.insert($0.number(0)) }
+        return (!hasOwn, { tags.contains(Self.tag($0)) })
+    }
+
+    private static func key(_ layout: Digest) -> Database.Value { .number(Int64(bitPattern: layout.low)) }
+
+    /// An order's id may contain its customer's, so only a short hash is kept.
+    private static func tag(_ id: String) -> Int64 { Int64(Int32(truncatingIfNeeded: Digest(of: Array(id.utf8)).low)) }
+
     /// The file is opened each time, so that a damaged one can be moved away without a restart.
     private func open() throws(DatabaseFailure) -> Database {
         let database = try Database(store: path)
         try database.execute("PRAGMA synchronous = EXTRA")
-        try database.prepareSchema(Self.schema, version: 2, purpose: "uploads")
+        try database.prepareSchema(Self.schema, version: 3, purpose: "uploads")
         return database
     }
 

@@ -1,12 +1,14 @@
 // Finds the orders of earlier imports in the daemon's state. The state has only a hash of each order id, so the ids come
-// from the intake's owners and from the imported records that the topics still hold.
+// from the files, the intake's owners and the imported records that the topics still hold.
 import Codec
 import Config
 import Engine
+import History
 import Import
 import Intake
 import Model
 import Offline
+import Settings
 import Tables
 import TextIO
 import Worker
@@ -15,11 +17,14 @@ package struct EarlierOrderSearch {
     private let configuration: Configuration
     private let reporter: Reporter
 
-    package static func lookup(_ configuration: Configuration, _ reporter: Reporter) -> EarlierOrder.Lookup {
-        { (customers, orders) throws(Refusal) in
+    /// `layout` returns the digest of the files' headers, once they have been read.
+    package static func lookup(_ configuration: Configuration, _ reporter: Reporter, layout: @escaping () -> Digest?)
+        -> EarlierOrder.Lookup
+    {
+        { (customers, orders, period) throws(Refusal) in
             do throws(TextFailure) {
                 return try EarlierOrderSearch(configuration: configuration, reporter: reporter).find(
-                    customers: customers, orders: orders)
+                    customers: customers, orders: orders, period, layout())
             } catch { throw Refusal("the orders of earlier imports cannot be read: \(error.text)") }
         }
     }
@@ -31,35 +36,41 @@ package struct EarlierOrderSearch {
         return (try? ShardCopies.lackEarlierImport(configuration, live)) == true
     }
 
-    private func find(customers: Set<String>, orders: Set<String>) throws(TextFailure) -> [EarlierOrder] {
-        if customers.isEmpty && orders.isEmpty { return [] }
+    private func find(customers: Set<String>, orders: Set<String>, _ period: ClosedRange<Int64>?, _ layout: Digest?)
+        throws(TextFailure) -> EarlierOrder.Found
+    {
+        var found = EarlierOrder.Found([])
+        if customers.isEmpty && orders.isEmpty { return found }
         let live = try LiveTopics(configuration, reporter)
         defer { live.close() }
         let (shards, stored) = (try ShardCopies(configuration, live), StoredIntake(live))
         try live.brokers.ask(stored.catchUp())
-        let ids = try importedIDs(in: shards.topic, live).union(stored.owners.values.flatMap(\.keys))
-        if ids.isEmpty { return [] }
+        let ids = try importedIDs(in: shards.topic, live).union(stored.owners.values.flatMap(\.keys)).union(orders)
         let aliases = stored.aliases
-        let requested = Dictionary(customers.map { (aliases.survivor(of: Array($0.utf8)), $0) }, uniquingKeysWith: min)
-        var found: [EarlierOrder] = []
+        found.survivor = { String(decoding: aliases.survivor(of: Array($0.utf8)), as: UTF8.self) }
+        let requested = Set(customers.map(found.survivor))
+        let store = UploadStore(in: configuration.settings.cockpit.folder.value)
+        let ofLayout = try? store.orders(of: layout ?? .zero, in: period ?? 0...0)
+        found.isLayoutNew = ofLayout?.isNew == true
         try shards.forEachShard { shard in
             let engine = shard.engine
             let idsByKey = Dictionary(ids.map { (shard.key(ofOrder: $0), $0) }) { $1 }
             for ordinal in 0..<shard.customers.customerCount {
-                let customer = shard.customers.withID(ordinal) { Array($0) }
+                let customer = shard.customers.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
                 for key in engine.orderKeys(of: ordinal) {
-                    guard let id = idsByKey[key], requested[customer] != nil || orders.contains(id),
-                        let order = engine.storedOrder(key, of: ordinal), let importedAt = order.importedAt,
-                        !order.isCancelled
+                    guard let id = idsByKey[key], let order = engine.storedOrder(key, of: ordinal),
+                        period?.contains(order.time) == true || requested.contains(customer) || orders.contains(id)
                     else { continue }
                     var earlier = EarlierOrder(
-                        id: id, customer: String(decoding: customer, as: UTF8.self), time: order.time,
-                        updatedAt: importedAt, amount: order.amount, returned: order.returned,
+                        id: id, customer: customer, time: order.time, updatedAt: order.importedAt ?? order.time,
+                        amount: order.amount, returned: order.returned,
                         currency: order.currency ?? configuration.version.money.currency)
-                    earlier.requestedCustomer = requested[customer]
+                    earlier.isLive = order.importedAt == nil
+                    earlier.isCancelled = order.isCancelled
+                    earlier.isOfLayout = ofLayout?.contains(id) == true
                     earlier.refunds = engine.refunds(ofOrder: key, of: ordinal)
                     earlier.products = engine.values(ofOrder: key, of: ordinal, in: "product")
-                    found.append(earlier)
+                    found.orders.append(earlier)
                 }
             }
         }

@@ -33,6 +33,8 @@ package struct ImportComparison {
     private var isAnnounced = false
     /// In a shop that lives on files, the last day that they have covered, and whether these files begin well after it.
     private var knownUntil: (day: String, hasGap: Bool)?
+    /// Whether the files have new columns and no known customer, as a list of suppliers' bills would.
+    private var isUnfamiliar = false
 
     private static let maxExamples = 5
 
@@ -46,8 +48,11 @@ package struct ImportComparison {
         var (shardsLeft, applied) = (live.counts[live.outputs.journal] ?? 0, 0)
         if shardsLeft == 0 { throw TextFailure(text: "there is no state to compare with yet: start rfmd first") }
         var finished: Set<String> = []
+        var (hasCustomers, knowsCustomer) = (false, false)
         try ShardCopies(configuration, live).forEachShard { shard in
             shardsLeft -= 1
+            let knownCount = shard.customers.customerCount
+            hasCustomers = hasCustomers || knownCount > 0
             isAnnounced = isAnnounced || options.announces && shard.engine.endOfHistory != nil
             if let time = shard.engine.ordersKnownUntil {
                 let day = CivilTime.text(day: configuration.version.zone.day(of: time))
@@ -63,6 +68,9 @@ package struct ImportComparison {
                     progress.update(.comparing, rows: applied, of: orders + refunds + cancellations)
                 }
                 applied += 1
+                if importer.isLayoutNew, let ordinal = shard.ordinal(of: name.customer), ordinal < knownCount {
+                    knowsCustomer = true
+                }
                 if earlier[name] == nil {
                     earlier[name] = .some(shard.order(name.id, of: name.customer))
                     names.append(name)
@@ -74,6 +82,7 @@ package struct ImportComparison {
                 if let order = shard.order(name.id, of: name.customer) { count(name, earlier[name] ?? nil, order) }
             }
         }
+        isUnfamiliar = importer.isLayoutNew && hasCustomers && !knowsCustomer
     }
 
     /// Also counts an order that is so old that the engine keeps only its customer's totals.
@@ -148,6 +157,9 @@ package struct ImportComparison {
                 "Warning: rfmd's orders end on \(knownUntil.day), and the files begin more than three days later. If a file is "
                     + "missing, import it first, because its buyers would otherwise seem not to have ordered")
         }
+        if isUnfamiliar {
+            lines.append("Warning: the files have new columns and no known customer. Check that they list your sales")
+        }
         return lines.map { "\($0)\n" }.joined()
     }
 
@@ -160,6 +172,7 @@ package struct ImportComparison {
         json.bool("is_announced", isAnnounced)
         json.string("known_until", knownUntil?.day)
         json.bool("has_gap", knownUntil?.hasGap == true)
+        json.bool("is_unfamiliar", isUnfamiliar)
         json.object("new") { write([.new]) }
         json.object("changed") {
             write(Effect.changes)

@@ -126,7 +126,7 @@ package struct ImportSender {
                     + "events to a file (--output), and produce them with the same partitioner and the header rfm-backfill"
             )
         }
-        report(salesReport + joinReport + unloadedNamesWarning(importer, live))
+        report(salesReport + joinReport + importer.earlierOrderWarnings + unloadedNamesWarning(importer, live))
         let erased = importer.erasedCounts
         if erased.orders + erased.profiles > 0 {
             report(
@@ -172,7 +172,7 @@ package struct ImportSender {
             // The topic for requests is rfmd's own, and its name would tell the user nothing.
             let receiver = topic == configuration.outputs.requests ? "rfmd" : "'\(topic)'"
             report("\(count.counted("event was", "events were")) sent to \(receiver): \(kinds)\n\(hint)")
-            report(saveGuestSales(of: importer))
+            report(saveNotes(of: importer))
             endOutageOfWebhooks(importer)
             // This user need not be allowed to read the dead letters.
             if isRegistered, let advice = try? replayAdvice(importer, destination.live) { report(advice) }
@@ -193,12 +193,13 @@ package struct ImportSender {
         if hasLaterOrder { notes.outage.remove() }
     }
 
-    /// Leaves the sales without a customer for the cockpit, if it has a folder on this machine. Returns a warning if that
-    /// fails.
-    private func saveGuestSales(of importer: Importer) -> String {
+    /// Leaves the sales without a customer and the orders' layout in the cockpit's folder, if that is on this machine.
+    /// Returns a warning if that fails.
+    private func saveNotes(of importer: Importer) -> String {
         let (cockpit, sales) = (configuration.settings.cockpit, importer.guestSales(in: configuration.version.money))
         let hasSales = sales.values.contains { $0.count > 0 }
-        guard cockpit.uploads || hasSales else { return "" }
+        let keepsSales = cockpit.uploads || hasSales
+        guard keepsSales || configuration.settings.ownsAllTopics else { return "" }
         let warning = "Warning: the cockpit will not show the revenue of orders without a customer"
         var folder = stat()
         let isVisible = stat(cockpit.folder.value, &folder) == 0
@@ -217,7 +218,11 @@ package struct ImportSender {
         guard user != 0 || setegid(folder.st_gid) == 0 && seteuid(folder.st_uid) == 0 else {
             return "\(warning): \(String(cString: strerror(errno)))\n"
         }
-        do { try UploadStore(in: cockpit.folder.value).save(sales) } catch { return "\(warning): \(error.text)\n" }
+        let store = UploadStore(in: cockpit.folder.value)
+        do throws(DatabaseFailure) {
+            if keepsSales { try store.save(sales) }
+            if let layout = options.layout { try store.save(importer.listedOrders, of: layout) }
+        } catch { return "\(warning): \(error.text)\n" }
         return ""
     }
 

@@ -1,9 +1,12 @@
 // What the caller of an import chooses about its sending, and how it learns of the progress.
+import Model
 import TextIO
 
 package struct SendingOptions {
     /// The input whose shop has exported the files, if the user has named it.
     package var shop: String?
+    /// The digest of the tables' headers.
+    package var layout: Digest?
     /// Whether a first fit is published before the orders are sent.
     package var fitsFirst = false
     /// Whether the changes that the orders cause are emitted as events.

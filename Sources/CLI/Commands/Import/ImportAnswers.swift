@@ -16,7 +16,7 @@ struct ImportAnswers {
     private static let meaning = "meaning"
 
     /// The answers to these options are added to the earlier ones. Any other answer replaces the earlier one.
-    private static let lists = ["no-sales", judged, "table"] + ConsentMeaning.allCases.map(\.rawValue)
+    private static let lists = ["no-sales", judged, "table", "earlier"] + ConsentMeaning.allCases.map(\.rawValue)
     /// The options that an answer may set. An answer may come from the cockpit, so none of them names a file.
     private static let names =
         lists + ImportChoices.Role.allCases.map(\.rawValue)
@@ -73,6 +73,8 @@ struct ImportAnswers {
             answers.values[name] = value
         }
         answers.add(imported.importer.formatOptions)
+        // These answers are about particular orders.
+        answers.values["earlier"] = nil
         return encoded(answers.values)
     }
 

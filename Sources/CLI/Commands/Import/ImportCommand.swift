@@ -116,7 +116,8 @@ enum ImportCommand {
                     text: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE")
             }
             try requireSendable(importer, configuration, imported.layout)
-            let options = invocation.sendingOptions(configuration)
+            var options = invocation.sendingOptions(configuration)
+            options.layout = imported.layout
             let sender = ImportSender(configuration, options)
             let destination = try sender.prepare(importer, report: report)
             defer { destination.live.close() }

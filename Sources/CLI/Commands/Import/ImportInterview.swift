@@ -17,7 +17,9 @@ struct ImportInterview {
         let questions = refusal.questions.filter { !asked.contains($0) }
         if questions.isEmpty { return false }
         // When asking about an option a second time, show the reason first, or the question would be confusing.
-        if questions.contains(where: { answers.values[$0.option] != nil }) { terminal.show("\(refusal.message)\n") }
+        if questions.contains(where: { answers.values[$0.option] != nil && $0.text != refusal.message }) {
+            terminal.show("\(refusal.message)\n")
+        }
         for question in questions {
             asked.append(question)
             guard let options = ask(question) else { return false }

@@ -46,6 +46,8 @@ enum ImportJSON {
             json.number("rows", Int64(headline.rows))
             json.number("rows_left_out", Int64(headline.rowsLeftOut))
             if let reading = ExploredReading(importer) { json.object("reading") { reading.write(to: json) } }
+            json.objects("conflicts", importer.conflicts.open) { write($0.question, to: json) }
+            json.object("missing") { writeMissingOrders(importer, to: json) }
             more(json)
         }
     }
@@ -75,6 +77,20 @@ enum ImportJSON {
         }
     }
 
+    private static func writeMissingOrders(_ importer: Importer, to json: JSONWriter) {
+        let orders = importer.missingOrders
+        json.number("orders", Int64(orders.count))
+        json.bool("is_cancelled", importer.conflicts.cancelsMissing)
+        json.strings("answers_to_cancel", ["earlier=missing=cancel"])
+        json.objects("examples", orders.prefix(Importer.maxNamedOrders)) { order in
+            json.string("order_id", order.id)
+            json.string("customer_id", order.customer)
+            json.timestamp("time", order.time)
+            json.string("currency", order.currency)
+            json.money("amount", order.amount, exponent: Currencies.exponent(order.currency) ?? 2)
+        }
+    }
+
     private static func write(_ question: Question, to json: JSONWriter) {
         // The option of a question about a consent or a meaning goes on to name the value.
         json.string("option", String(question.option.prefix { $0 != " " }))
@@ -82,6 +98,7 @@ enum ImportJSON {
         json.string("table", question.table)
         json.string("column", question.column)
         json.string("example", question.example)
+        for (name, value) in question.facts.sorted(by: { $0.key < $1.key }) { json.string(name, value) }
         json.string("suggestion", question.suggestion)
         json.bool("takes_list", question.takesList)
         func answers(_ options: [String: String]) -> [String] {

@@ -73,6 +73,9 @@ struct ImportedFiles {
             let distinct = Set(headers.map { $0.joined(separator: "\t") })
             layout = Digest(of: Array(distinct.sorted().joined(separator: "\n").utf8))
         }
+        if let configuration, invocation.importMayReadState(configuration) {
+            environment.earlierOrders = EarlierOrderSearch.lookup(configuration, .terminal) { layout }
+        }
         let customers = try invocation.value("customers").map { try DiskFile($0) }
         let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
@@ -95,6 +98,7 @@ struct ImportedFiles {
             let answered = answers.applied(to: invocation)
             var choices = try Self.choices(answered)
             choices.separatesPayments = choices.overlap == nil && configuration?.separatesPayments == true
+            if terminal != nil { choices.conflicts.asks = true }
             if let shop = answered.value("shop") { environment.prefixes = try prefixes(of: shop, configuration) }
             let importer: Importer
             do throws(Refusal) {
@@ -145,9 +149,6 @@ struct ImportedFiles {
             now: TrustedClock().now(), zones: { ZoneLoader.load($0) },
             progress: { progress.update(.reading, table: $0, rows: $1) })
         configuration?.applyDefaults(&environment)
-        if let configuration, invocation.importMayReadState(configuration) {
-            environment.earlierOrders = EarlierOrderSearch.lookup(configuration, .terminal)
-        }
         environment.detectsStandardFields = isNewShop
         let linksGuests = isNewShop || invocation.flags.contains("link")
         environment.identity = configuration?.identity ?? (linksGuests ? IdentityPolicy() : nil)
@@ -229,6 +230,7 @@ struct ImportedFiles {
         choices.sheet = invocation.value("sheet")
         try choices.addTableRoles(invocation.value("table") ?? "")
         choices.inheritsCustomerFromAbove = invocation.flags.contains("named-once")
+        try choices.conflicts.addAnswers(invocation.list("earlier"))
         choices.zone = invocation.value("zone")
         choices.currency = invocation.value("currency")?.uppercased()
         choices.saleStatuses = invocation.value("sales")?.split(separator: ",").map(String.init) ?? []

@@ -20,10 +20,10 @@ extension Invocation {
         return options
     }
 
-    /// On Kafka, reading the state needs further permissions and the snapshots, so only --compare does it.
+    /// On Kafka, reading the state needs further permissions and the snapshots, so only --compare and --earlier do it.
     func importMayReadState(_ configuration: Configuration) -> Bool {
-        let sendsLocally = flags.contains("send") && !flags.contains("dry-run") && configuration.settings.ownsAllTopics
-        return sendsLocally || flags.contains("compare")
+        let sends = flags.contains("send") && !flags.contains("dry-run")
+        return sends && (configuration.settings.ownsAllTopics || value("earlier") != nil) || flags.contains("compare")
     }
 
     func importProgress() -> ImportProgress {

@@ -124,7 +124,8 @@ enum ServeCommand {
         do {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
             let files = try pending.read()
-            let options = invocation.sendingOptions(configuration)
+            var options = invocation.sendingOptions(configuration)
+            options.layout = files.layout
             let sender = try ImportSender(configuration.withEdits(), options)
             let destination = try sender.prepare(files.importer, report: printOut)
             defer { destination.live.close() }

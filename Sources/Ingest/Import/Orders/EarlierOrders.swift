@@ -1,23 +1,38 @@
 // Lets an export continue earlier ones, so that weekly files end in the same orders as one file with all their rows.
 // The orders that rfmd has from earlier imports supply what the files lack: the sale of a return, the other rows of an
-// order at a file's edge, and the id of an order whose number is reused.
+// order at a file's edge, and the id under which an order is stored.
+import Model
 import Tables
 
 /// An order that rfmd has from an earlier import. Times are in ms, and amounts are in minor units of `currency`.
 package struct EarlierOrder {
     package typealias Refund = (time: Int64, amount: Int64, hasID: (String) -> Bool)
-    /// Returns the orders of these customers, and the orders with these ids.
-    package typealias Lookup = (_ customers: Set<String>, _ orders: Set<String>) throws(Refusal) -> [EarlierOrder]
+    /// Returns the orders of these customers, those with these ids, and those of this period.
+    package typealias Lookup = (_ customers: Set<String>, _ orders: Set<String>, ClosedRange<Int64>?) throws(Refusal) ->
+        Found
 
-    let id: String
-    let customer: String
-    let time: Int64
+    package struct Found {
+        package var orders: [EarlierOrder]
+        /// Returns the id that rfmd has merged a customer into.
+        package var survivor: (String) -> String = { $0 }
+        /// True if earlier files are known, and none had these columns.
+        package var isLayoutNew = false
+
+        package init(_ orders: [EarlierOrder]) { self.orders = orders }
+    }
+
+    package let id: String
+    package let customer: String
+    package let time: Int64
     let updatedAt: Int64
-    let amount: Int64
+    package let amount: Int64
     let returned: Int64
-    let currency: String
-    /// The id under which the customer was looked up. rfmd may have merged it into `customer`.
-    package var requestedCustomer: String?
+    package let currency: String
+    /// True if the order's state is not from an import.
+    package var isLive = false
+    package var isCancelled = false
+    /// Whether an earlier file with the same columns has listed the order.
+    package var isOfLayout = true
     /// The dated parts of `returned`.
     package var refunds: [Refund] = []
     package var products: [String] = []
@@ -36,72 +51,162 @@ struct EarlierOrders {
     private(set) var absent: [FinalOrder] = []
     /// The refunds that rfmd has already subtracted, also from orders that are in the files.
     private(set) var refunds: [Int32: [EarlierOrder.Refund]] = [:]
-    private var sources: [Int32: EarlierOrder] = [:]
+    /// The orders that the files replace by others.
+    private(set) var replaced: [FinalOrder] = []
+    /// The orders of this layout that the files' days lack.
+    private(set) var missing: [FinalOrder] = []
+    private(set) var sources: [Int32: EarlierOrder] = [:]
+    /// The earliest update times of the files' orders.
+    private(set) var updateTimes: [Int: Int64] = [:]
+    private(set) var conflicts = OrderConflicts()
+    private(set) var isLayoutNew = false
+    /// Why the stored orders could not be read, if the files can do without them.
+    private(set) var failure: String?
 
     init() {}
 
-    /// Call this once the ledger's duplicates are resolved.
-    init(_ ledger: OrderLedger, _ tables: [ParsedTable], _ prefixes: ShopPrefixes, _ lookup: EarlierOrder.Lookup)
-        throws(Refusal)
-    {
+    /// Call this once the ledger's duplicates are resolved, and it is known whether each table's rows are added up.
+    init(
+        _ ledger: OrderLedger, _ tables: [ParsedTable], _ prefixes: ShopPrefixes, _ answers: OrderConflicts,
+        _ lookup: EarlierOrder.Lookup
+    ) throws(Refusal) {
         let edges = Self.ordersAtEdges(ledger)
-        var (customers, numbers) = (
-            [String: Int32](), Set(ledger.returns.map(\.original).filter { !$0.isEmpty }.map(prefixes.order))
-        )
-        for (index, order) in ledger.orders.enumerated() where !order.isReplaced {
-            // Files with returns state each order's refunded total, which must include the refunds of other files.
-            if order.isReturn || !ledger.returns.isEmpty { numbers.insert(prefixes.order(order.id)) }
-            let isConcerned =
-                order.isReturn || edges[Int32(index)] != nil || tables[Int(order.table)].columns.areNumbersReused
-            if isConcerned && order.customer >= 0 {
-                customers[prefixes.customer(ledger.customers[Int(order.customer)])] = order.customer
+        let named = Set(ledger.returns.map(\.original).filter { !$0.isEmpty }.map(prefixes.order))
+        var (customers, numbers) = (Set<String>(), named)
+        for order in ledger.orders where !order.isReplaced {
+            numbers.insert(prefixes.order(order.id))
+            if order.isReturn && order.customer >= 0 {
+                customers.insert(prefixes.customer(ledger.customers[Int(order.customer)]))
             }
         }
-        let found = try lookup(Set(customers.keys), numbers).filter { $0.id.hasPrefix(prefixes.order("")) }
-        if found.isEmpty { return }
-        let sales = Dictionary(grouping: ledger.orders.indices.filter { ledger.orders[$0].isSale }) {
-            ledger.orders[$0].number
-        }
-        for index in sales.values.joined() where tables[Int(ledger.orders[index].table)].columns.areNumbersReused {
-            // Which order has the bare number would depend on where the file begins.
-            ledger.orders[index].id = ledger.orders[index].number + Order.dateSuffix(ledger.orders[index].time ?? 0)
-        }
-        for earlier in found {
-            var entry = Order(id: prefixes.withoutPrefix(order: earlier.id), table: 0, row: 0)
-            entry.customer = earlier.requestedCustomer.flatMap { customers[$0] } ?? ledger.customer(earlier.customer)
-            (entry.time, entry.currency) = (earlier.time, ledger.currency(earlier.currency))
-            (entry.isEarlier, entry.isAlreadyKnown) = (true, true)
-            let copy = sales[entry.number]?.first { index in
-                let order = ledger.orders[index]
-                let (isSameBuyer, gap) = (order.customer == entry.customer, abs((order.time ?? 0) - earlier.time))
-                if tables[Int(order.table)].columns.areNumbersReused { return isSameBuyer && gap == 0 }
-                return gap <= (isSameBuyer ? OrderLedger.maxDateDifference : 0)
+        var found: EarlierOrder.Found
+        do { found = try lookup(customers, numbers, Self.period(ledger)) } catch {
+            let hasAnswers = answers.cancelsMissing || !answers.answers.isEmpty
+            if hasAnswers || !ledger.returns.isEmpty || !edges.isEmpty
+                || tables.contains(where: \.columns.areNumbersReused)
+            {
+                throw error
             }
-            if let copy {
-                let products = Set(earlier.products.map(ledger.product))
-                ledger.orders[copy].isCut =
-                    edges[Int32(copy)]?.isStrictSubset(of: products) == true
-                    && ledger.orders[copy].amount.sum < earlier.amount
-                if !ledger.orders[copy].isCut {
-                    (ledger.orders[copy].id, refunds[Int32(copy)]) = (entry.id, earlier.refunds)
-                    continue
-                }
-            }
-            add(earlier, as: entry, to: ledger)
+            failure = error.message
+            return
+        }
+        isLayoutNew = found.isLayoutNew
+        found.orders.removeAll { !$0.id.hasPrefix(prefixes.order("")) }
+        if found.orders.isEmpty { return }
+        found.orders.sort { ($0.time, $0.id) < ($1.time, $1.id) }
+        let people = ledger.customers.map { found.survivor(prefixes.customer($0)) }
+        let old = found.orders.enumerated().map { OrderPairing.Item($0.offset, $0.element, tables, prefixes) }
+        let new = ledger.orders.indices.filter { ledger.orders[$0].isSale }.map {
+            OrderPairing.Item($0, ledger, tables, people)
+        }
+        // An order that has moved leaves an empty copy with its former buyer.
+        var pairing = OrderPairing(
+            new: new.sorted { $0.time < $1.time },
+            old: old.filter { !found.orders[$0.index].isCancelled || $0.amount > 0 },
+            found.orders, ledger, tables, answers)
+        pairing.alignRefunds(of: &found.orders, people, prefixes)
+        (conflicts, updateTimes) = (pairing.conflicts, pairing.updateTimes)
+        // An answer changes what the later steps find, so the questions come one at a time.
+        if conflicts.asks, let question = conflicts.open.first?.question {
+            throw Refusal(question.text, asking: [question])
+        }
+        pairing.assignIDs(among: old)
+        let returners = Set(customers.map(found.survivor))
+        enter(found.orders, pairing, edges, people, prefixes) {
+            returners.contains($0.customer) || named.contains($0.id)
         }
     }
 
-    private mutating func add(_ earlier: EarlierOrder, as entry: Order, to ledger: OrderLedger) {
+    /// Adds the stored orders that the files need, replace or lack to the ledger.
+    private mutating func enter(
+        _ stored: [EarlierOrder], _ pairing: OrderPairing, _ edges: [Int32: Set<Int32>],
+        _ people: [String], _ prefixes: ShopPrefixes, mayBeRefunded: (EarlierOrder) -> Bool
+    ) {
+        let ledger = pairing.ledger
+        let days = pairing.old.isEmpty ? [] : Self.days(ledger)
+        // Of a person's several ids, the one on a return must lead to their orders.
+        var customers: [String: Int32] = [:]
+        for order in ledger.orders where order.isReturn && order.customer >= 0 {
+            customers[people[Int(order.customer)]] = order.customer
+        }
+        var rest = Set(stored.indices.filter { !stored[$0].isLive && !stored[$0].isCancelled })
+        for (new, old) in pairing.pairs where rest.contains(old.index) {
+            let products = Set(stored[old.index].products.map(ledger.product))
+            ledger.orders[new.index].isCut =
+                edges[Int32(new.index)]?.isStrictSubset(of: products) == true && new.amount < old.amount
+                && updateTimes[new.index] == nil
+            if ledger.orders[new.index].isCut { continue }
+            rest.remove(old.index)
+            if !stored[old.index].refunds.isEmpty { refunds[Int32(new.index)] = stored[old.index].refunds }
+        }
+        let movedAway = Set(pairing.pairs.filter { pairing.moved.contains($0.new.index) }.map { $0.old.index })
+        for old in pairing.replaced {
+            var order = add(stored[old.index], of: nil, to: ledger, prefixes)
+            if movedAway.contains(old.index) { order.amount = 0 }
+            replaced.append(order)
+            rest.remove(old.index)
+        }
+        for old in pairing.old where rest.contains(old.index) && stored[old.index].isOfLayout {
+            // The files may list the order as refunded, or without a readable date.
+            let isListed = ledger.order(named: old.id).map { !ledger.orders[$0].isSale } == true
+            guard !isListed, days.contains(where: { $0.contains(old.time) }) else { continue }
+            var order = add(stored[old.index], of: nil, to: ledger, prefixes)
+            order.updatedAt = pairing.tables.map(\.exportTime).reduce(order.updatedAt, max)
+            missing.append(order)
+            if conflicts.cancelsMissing { rest.remove(old.index) }
+        }
+        for earlier in rest.sorted().map({ stored[$0] }) where mayBeRefunded(earlier) {
+            let order = add(earlier, of: customers[earlier.customer], to: ledger, prefixes)
+            let (index, customer) = (order.ledgerIndex, ledger.orders[Int(order.ledgerIndex)].customer)
+            ledger.soldLines += earlier.products.map {
+                SoldLine(customer: customer, product: ledger.product($0), order: index)
+            }
+            absent.append(order)
+            refunds[index] = earlier.refunds
+        }
+    }
+
+    private mutating func add(
+        _ earlier: EarlierOrder, of customer: Int32?, to ledger: OrderLedger, _ prefixes: ShopPrefixes
+    )
+        -> FinalOrder
+    {
+        var entry = Order(id: prefixes.withoutPrefix(order: earlier.id), table: 0, row: 0)
+        entry.customer = customer ?? ledger.customer(earlier.customer)
+        (entry.time, entry.currency) = (earlier.time, ledger.currency(earlier.currency))
+        (entry.isEarlier, entry.isAlreadyKnown) = (true, true)
         let index = Int32(ledger.orders.count)
         ledger.orders.append(entry)
-        ledger.soldLines += earlier.products.map {
-            SoldLine(customer: entry.customer, product: ledger.product($0), order: index)
+        sources[index] = earlier
+        return FinalOrder(
+            ledgerIndex: index, time: earlier.time, amount: earlier.amount, returned: earlier.returned,
+            updatedAt: earlier.updatedAt)
+    }
+
+    /// Returns the period in which the files' orders may be stored, in whatever zone they were read.
+    private static func period(_ ledger: OrderLedger) -> ClosedRange<Int64>? {
+        let (times, margin) = (ledger.orders.compactMap(\.time), 2 * CivilTime.millisecondsPerDay)
+        guard let first = times.min(), let last = times.max() else { return nil }
+        return (first - margin)...(last + margin)
+    }
+
+    /// Returns the whole days from each table's first order to its last, apart from stray orders at either end.
+    private static func days(_ ledger: OrderLedger) -> [Range<Int64>] {
+        let day = CivilTime.millisecondsPerDay
+        var times: [Int32: [Int64]] = [:]
+        var midnights: [Int64: Int64] = [:]
+        for order in ledger.orders where !order.isReturn {
+            guard let time = order.time else { continue }
+            times[order.table, default: []].append(time)
+            midnights[time] = time - (time + Int64(order.offsetQuarterHours) * Order.quarterHour) % day
         }
-        absent.append(
-            FinalOrder(
-                ledgerIndex: index, time: earlier.time, amount: earlier.amount, returned: earlier.returned,
-                updatedAt: earlier.updatedAt))
-        (refunds[index], sources[index]) = (earlier.refunds, earlier)
+        return times.values.map { all -> Range<Int64> in
+            let sorted = all.sorted()
+            let first = sorted[StrayOrders.count(in: sorted.reversed().map { -$0 }, maxPause: Importer.maxPause)]
+            let last = sorted[sorted.count - 1 - StrayOrders.count(in: sorted, maxPause: Importer.maxPause)]
+            let start = midnights[first] ?? first
+            return start..<max(start, (midnights[last] ?? last) + day)
+        }
     }
 
     /// Returns the products of each table's first and last order, if it has any. The file may have only some of its rows.

@@ -62,6 +62,11 @@ extension Importer {
                 }
             }
         }
+        // These come first, so that no customer rises to a tier while a sale counts twice.
+        for order in withdrawnOrders {
+            append(order, isCancelled: true, to: json)
+            try emit(order.ledgerIndex, order.time)
+        }
         for order in finalOrders.orders {
             try emitRefundsAndCancellations(until: order.time)
             append(order, to: json)
@@ -117,7 +122,8 @@ extension Importer {
         // The event is the order's state at export time. It supersedes every record about the order up to that time.
         let updatedAt = state.updatedAt
         // As in the intake's events, the id of a removal is that of its order. A later import recognises it by that.
-        let isRemoval = isCancelled && state.ledgerIndex >= joinResult.removals.first?.ledgerIndex ?? .max
+        let isRemoval =
+            isCancelled && (order.isEarlier || state.ledgerIndex >= joinResult.removals.first?.ledgerIndex ?? .max)
         let id = orderID(state.ledgerIndex) + (isRemoval ? "" : "@\(updatedAt)")
         append("order", id, of: state.ledgerIndex, state.time, state.amount, to: buffer)
         if !isCancelled && (tables[Int(order.table)].reportsRefunds || state.returned > 0) {
@@ -146,7 +152,7 @@ extension Importer {
 
     /// The decoder treats a placeholder id such as 0 as missing, but a table may number its orders from 0. Such an id
     /// therefore gets the prefix `#`.
-    private func eventOrderID(_ index: Int32) -> String {
+    func eventOrderID(_ index: Int32) -> String {
         var id = orderID(index)
         return id.withUTF8 { UnsafeRawBufferPointer($0).isPlaceholderID } ? "#\(id)" : id
     }

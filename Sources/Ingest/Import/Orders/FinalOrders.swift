@@ -74,7 +74,9 @@ struct FinalOrders {
                 } else if order.currency >= 0 {
                     anonymousPayments[sale.ledgerIndex] = sale
                 }
-            case .success(let order): orders.append(order)
+            case .success(var sale):
+                sale.updatedAt = max(sale.updatedAt, earlier.updateTimes[index] ?? .min)
+                orders.append(sale)
             case .failure(let reason):
                 reconciliation.leaveOut(order, as: reason == .gone && order.isPayment ? .payment : reason)
                 if reason == .gone, let order = cancellation(order, index, tables[Int(order.table)]) {
@@ -238,11 +240,8 @@ struct FinalOrders {
         guard let time = order.time, time > Limits.earliestTime else { return .failure(guest ?? .noTime) }
         guard time <= now + CivilTime.millisecondsPerDay else { return .failure(guest ?? .future) }
         guard order.amount.rows > 0 else { return .failure(guest ?? .noAmount) }
-        let amountOfRows = parsed.addsUpRows(of: order) ? order.amount.sum : order.amount.first
-        let shipping = order.shipping.isUniform ? order.shipping.first : order.shipping.sum
-        let isRefund = order.deductionIsRefund || order.deducted >= amountOfRows + shipping
+        let (amount, amountOfRows, shipping, isRefund) = parsed.amounts(of: order)
         let refundedInRows = isRefund ? order.deducted : 0
-        let amount = amountOfRows + shipping - (order.deducted - refundedInRows)
         returned = max(returned, refundedInRows)
         if order.status == .returned && returned == 0 { returned = amount }
         if let left = remaining(order, parsed), left < amount { returned = max(returned, amount - left) }

@@ -62,7 +62,8 @@ struct KnownRefunds {
     mutating func claim(_ rest: inout Int64, of refund: Return, by customer: Int32, named: Int?) -> [(
         sale: Int, amount: Int64
     )] {
-        guard let moment = refund.time.map({ Moment(customer: customer, time: $0) }), var known = unclaimed[moment]
+        guard !refund.isNew, let moment = refund.time.map({ Moment(customer: customer, time: $0) }),
+            var known = unclaimed[moment]
         else { return [] }
         var parts: [(sale: Int, amount: Int64)] = []
         for (index, (sale, earlier, isNumbered)) in known.enumerated() where rest > 0 && sale == named ?? sale {

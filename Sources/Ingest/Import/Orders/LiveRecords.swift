@@ -224,6 +224,11 @@ package final class LiveRecords {
     package func reconcile() throws(Refusal) -> String {
         adoptStoredOwners()
         for index in importer.joinResult.movedOrders { owners[index] = nil }
+        for (index, buyer) in ledger.names.settledBuyers {
+            owners[index] = buyer.map { Owner(customer: ledger.customer($0), isLive: false) }
+            idCollisions[index] = nil
+            ledger.sharedNumbers.suffixes[index] = nil
+        }
         let matchedIDs = matchedCustomers()
         if let problem = mismatch(matchedIDs) { throw Refusal(problem) }
         // A live refund is harmless if a live order update follows it, because the latest update wins over the files.

@@ -120,6 +120,8 @@ struct Return {
     var isWhole = false
     /// Whether the amount includes all earlier refunds of the sale.
     var isCumulative = false
+    /// Whether the user has said that this is not the equal refund that rfmd already has.
+    var isNew = false
 
     func repeats(_ other: Return) -> Bool { (order, minorUnits, time) == (other.order, other.minorUnits, other.time) }
 }

@@ -15,6 +15,9 @@ final class OrderNames {
     var payerAddresses: [Int32: String] = [:]
     /// The id under which an order counts, if another source reported the sale first.
     var saleIDs: [Int32: String] = [:]
+    /// The buyer that the state has for an order whose number other stored orders share, or nil for a new order. Records
+    /// with that number say nothing about such an order.
+    var settledBuyers: [Int32: String?] = [:]
 
     /// WooCommerce describes a payment as `Maple Tea - Order 2502`.
     private static let descriptionMark = " - Order "

@@ -12,9 +12,12 @@ struct SaleMatcher {
     private let ordersByCustomer: [Int32: [Int]]
     /// The orders of earlier imports by id, as indexes into the final orders.
     private var earlierOrders: [String: Int] = [:]
+    /// The number of each final order.
+    private let numbers: [String]
 
     init(_ ledger: OrderLedger, _ orders: [FinalOrder], _ finalIndexes: [Int32], now: Int64) {
         (self.ledger, self.finalIndexes, self.now) = (ledger, finalIndexes, now)
+        numbers = orders.map { ledger.orders[Int($0.ledgerIndex)].number }
         func id(_ index: Int) -> String { ledger.orders[Int(orders[index].ledgerIndex)].id }
         // Simultaneous orders are sorted by id, because their place in the files says nothing about an earlier import's.
         let sorted = orders.indices.sorted {
@@ -41,8 +44,12 @@ struct SaleMatcher {
 
     /// Returns the sale that a return names, even if several orders have its number.
     func sale(refundedBy refund: Return) -> Int? {
-        guard ledger.sharedNumbers.contains(refund.original) else { return sale(named: refund.original) }
         let customer = ledger.orders[Int(refund.order)].customer
+        guard ledger.sharedNumbers.contains(refund.original) else {
+            // Another till may have used the number in an earlier file.
+            let own = orders(of: customer).filter { numbers[$0] == refund.original }
+            return own.count == 1 ? own[0] : sale(named: refund.original)
+        }
         return ledger.sharedNumbers.refund(refund.original, customers: [customer], at: refund.time) {
             finalIndexes[$0] >= 0
         }

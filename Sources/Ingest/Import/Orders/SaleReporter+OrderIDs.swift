@@ -5,10 +5,17 @@ import Intake
 extension SaleReporter {
     /// Returns the orders that have taken the id of an earlier record.
     func adoptKnownIDs() -> [(own: String, known: String)] {
-        let orders = entries.filter { !importer.isPayment($0.order.ledgerIndex) }
+        let settled = importer.ledger.names.settledBuyers
+        let orders = entries.filter {
+            !importer.isPayment($0.order.ledgerIndex) && settled[$0.order.ledgerIndex, default: nil] == nil
+        }
         let twins = orders.map { entry -> SaleReport.Twin? in
             let report = report(of: entry)
-            return report.twin(among: earlierOrders(namedLike: report)) {
+            // The state has shown that a settled order is none of those that were imported under their number.
+            let others = earlierOrders(namedLike: report).filter {
+                settled[entry.order.ledgerIndex] == nil || !$0.isImported || $0.hasOwnNumber && !$0.ownID.contains("/")
+            }
+            return report.twin(among: others) {
                 isBuyer(known.buyer(of: $0), of: entry.order)
             }
         }
@@ -20,11 +27,13 @@ extension SaleReporter {
         for (entry, twin) in zip(orders, twins) {
             let (index, report) = (entry.order.ledgerIndex, report(of: entry))
             let twinID = twin.flatMap { $0.strength == strongest[$0.id] ? $0.id : nil }
+            if twinID == nil && settled[index] != nil { continue }
             let others = twinID == nil ? earlierOrders(namedLike: report) : []
             let knownID = twinID ?? (others.isEmpty ? formerIDs[index] : nil)
             let isTaken = mayBePurchaseOfAnother(report, numbers: numbers)
             let id = knownID ?? (isTaken ? report.id + "/id" : report.freeID(among: others))
             if id == report.id { continue }
+            ledger.names.settledBuyers.removeValue(forKey: index)
             if knownID != nil { changes.append((report.id, id)) }
             if report.hasOwnNumber { ledger.names.ownIDs[index] = report.ownID }
             (ledger.orders[Int(index)].id, ledger.sharedNumbers.suffixes[index]) = (id, nil)

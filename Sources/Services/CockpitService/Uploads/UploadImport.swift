@@ -47,7 +47,7 @@ final class UploadImport: Sendable {
     {
         let options =
             ["--config=\(configPath)", "--json", "--compare", "--announce", "--max-unpacked=\(folder.unpackLimit)"]
-            + (upload.state == .sending ? ["--send", "--fit"] : [])
+            + (upload.state == .sending ? ["--send", "--fit"] : ["--earlier=ask"])
             + upload.answers.map { "--answer=\($0)" }
         let limits = ChildProcess.Limits(memoryBytes: MemoryLimit.bytes() / 2, seconds: Limits.uploadImportSeconds)
         child = try ChildProcess(

@@ -1,0 +1,46 @@
+// Says how the files disagree with the orders of earlier imports.
+import Model
+
+extension Importer {
+    package static let maxNamedOrders = 20
+
+    package var conflicts: OrderConflicts { earlier.conflicts }
+    package var isLayoutNew: Bool { earlier.isLayoutNew }
+    /// The orders from earlier files with the same columns that the files' days lack.
+    package var missingOrders: [EarlierOrder] { missing.compactMap { earlier.sources[$0.ledgerIndex] } }
+
+    /// The ids and the times under which the orders are sent.
+    package var listedOrders: [(id: String, time: Int64)] {
+        (finalOrders.orders + finalOrders.cancellations).map { (eventOrderID($0.ledgerIndex), $0.time) }
+    }
+
+    /// The stored orders that this import cancels, although no row says so.
+    var withdrawnOrders: [FinalOrder] { earlier.replaced + (conflicts.cancelsMissing ? missing : []) }
+
+    /// The ledger of sales may have found an order under its other name.
+    private var missing: [FinalOrder] {
+        if earlier.missing.isEmpty { return [] }
+        let listed = Set(listedOrders.map { $0.id })
+        return earlier.missing.filter { !listed.contains(eventOrderID($0.ledgerIndex)) }
+    }
+
+    package var earlierOrderWarnings: String {
+        if let failure = earlier.failure {
+            return "Warning: the files were not checked for conflicts, because \(failure)\n"
+        }
+        let (warnings, orders) = (conflicts.open.map(\.warning).joined(), missingOrders)
+        if orders.isEmpty { return warnings }
+        let advice =
+            conflicts.cancelsMissing
+            ? "Sending cancels them"
+            : "They keep counting. If the files are complete for these days, cancel them with --earlier missing=cancel"
+        let lines = orders.prefix(Self.maxNamedOrders).map { order -> String in
+            let amount = money(order.amount, Currencies.exponent(order.currency) ?? 2)
+            return "  \(order.id) of \(order.customer) at \(CivilTime.text(order.time)): \(order.currency) \(amount)\n"
+        }
+        return warnings
+            + "Warning: the files' days lack \(orders.count.counted("order")) of earlier files with these columns. "
+            + "\(advice)\n" + lines.joined()
+            + (orders.count > lines.count ? "  and \(orders.count - lines.count) more\n" : "")
+    }
+}

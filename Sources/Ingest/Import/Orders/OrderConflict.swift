@@ -1,0 +1,88 @@
+// The cases in which only the user knows whether rows of the files are orders that rfmd already has.
+import Model
+import Tables
+
+package struct OrderConflict: Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
+        case zone, grouping, number, buyer, repeated
+    }
+
+    let kind: Kind
+    let count: Int
+    let example: OrderPairing.Pair
+    /// What the import does without an answer.
+    let assumesSame: Bool
+
+    private var finding: String {
+        let (new, old) = example
+        let resemblance =
+            switch kind {
+            case .zone: "earlier orders at another time, as after a change of the time zone"
+            case .grouping: "the sum of a customer's earlier orders of that day, in another grouping"
+            case .number: "the number of another buyer's earlier order"
+            case .buyer: "the number, the time and the amount of another buyer's earlier order"
+            case .repeated: "an earlier sale or refund without a number, although the files hardly overlap"
+            }
+        return "In \(count.counted("case")), the files have \(resemblance). For example, they have '\(new.id)' of "
+            + "\(new.person) at \(CivilTime.text(new.time)), and rfmd has '\(old.id)' of \(old.person) at "
+            + "\(CivilTime.text(old.time))."
+    }
+
+    package var warning: String {
+        let (assumed, other) = assumesSame ? ("count once", "separate") : ("both count", "same")
+        return "Warning: \(finding) They \(assumed). If that is wrong, add --earlier \(kind.rawValue)=\(other)\n"
+    }
+
+    package var question: Question {
+        let choices = [("same", "the files are right, and each counts once"), ("separate", "both count")].map {
+            Question.Choice(name: $0.0, detail: $0.1, options: ["earlier": "\(kind.rawValue)=\($0.0)"])
+        }
+        var question = Question(
+            option: "earlier", text: "\(finding) Are they the same?", choices: choices,
+            suggestion: assumesSame ? "same" : "separate")
+        question.facts = [
+            "kind": kind.rawValue, "count": String(count), "order_id": example.new.id,
+            "customer_id": example.new.person, "time": CivilTime.text(example.new.time),
+            "earlier_customer_id": example.old.person, "earlier_time": CivilTime.text(example.old.time),
+        ]
+        return question
+    }
+}
+
+/// The values of `--earlier`, and the conflicts that they leave open.
+package struct OrderConflicts: Sendable {
+    private(set) var answers: [OrderConflict.Kind: Bool] = [:]
+    package private(set) var cancelsMissing = false
+    /// Whether an open conflict stops the import. Otherwise it is only a warning.
+    package var asks = false
+    package private(set) var open: [OrderConflict] = []
+
+    package mutating func addAnswers(_ list: String) throws(Refusal) {
+        for entry in list.split(separator: ",") {
+            let parts = entry.split(separator: "=").map(String.init)
+            if parts.count == 2, let kind = OrderConflict.Kind(rawValue: parts[0]),
+                ["same", "separate"].contains(parts[1])
+            {
+                answers[kind] = parts[1] == "same"
+            } else if entry == "missing=cancel" {
+                cancelsMissing = true
+            } else if entry == "ask" {
+                asks = true
+            } else {
+                let kinds = OrderConflict.Kind.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Refusal(
+                    "--earlier: '\(entry)' is not ask, missing=cancel, CASE=same or CASE=separate. The cases are \(kinds)"
+                )
+            }
+        }
+    }
+
+    /// Returns the user's answer. Without one, it notes the conflict and returns the assumption.
+    mutating func isSame(_ kind: OrderConflict.Kind, _ pairs: [OrderPairing.Pair], assuming isLikely: Bool) -> Bool {
+        guard let example = pairs.first else { return false }
+        if answers[kind] == nil {
+            open.append(OrderConflict(kind: kind, count: pairs.count, example: example, assumesSame: isLikely))
+        }
+        return answers[kind] ?? isLikely
+    }
+}

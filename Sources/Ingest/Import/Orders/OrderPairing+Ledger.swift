@@ -1,0 +1,121 @@
+// Describes orders for `OrderPairing`, and carries its result over to the ids and the returns in the ledger.
+import Intake
+import Model
+
+extension OrderPairing.Item {
+    /// `people` are the ids that rfmd has for the ledger's customers.
+    init(_ index: Int, _ ledger: OrderLedger, _ tables: [ParsedTable], _ people: [String]) {
+        let order = ledger.orders[index]
+        let person = order.customer < 0 ? "" : people[Int(order.customer)]
+        let table = tables[Int(order.table)]
+        self.init(
+            index, order.id, person, order.time ?? 0, table.amounts(of: order).sale,
+            lacksNumber: table.columns.orderKey == nil)
+    }
+
+    init(_ index: Int, _ order: EarlierOrder, _ tables: [ParsedTable], _ prefixes: ShopPrefixes) {
+        let id = prefixes.withoutPrefix(order: order.id)
+        // The id of a customer's day looks like a reused number with its date.
+        let lacksNumber =
+            tables.contains { $0.columns.orderKey == nil }
+            && prefixes.customer(id).lowercased().hasPrefix(order.customer.lowercased() + "/")
+        self.init(index, id, order.customer, order.time, order.amount, lacksNumber: lacksNumber)
+    }
+
+    fileprivate init(_ index: Int, _ id: String, _ person: String, _ time: Int64, _ amount: Int64, lacksNumber: Bool) {
+        func isDate(_ part: Substring) -> Bool { part.utf8.count == 10 && part.utf8.count { $0 == 0x2D } == 2 }
+        var parts =
+            !lacksNumber && id.utf8.contains(0x2F)
+            ? id.split(separator: "/", omittingEmptySubsequences: false) : [id[...]]
+        let isNumbered = !lacksNumber && !parts.dropFirst().contains { $0.hasSuffix("Z") && isDate($0.prefix(10)) }
+        // The date that a reused number has got need not be the order's, whose zone may have been corrected since.
+        while isNumbered && parts.count > 1 && isDate(parts[parts.count - 1]) { parts.removeLast() }
+        self.init(
+            index: index, id: id, number: parts.joined(separator: "/"), person: person, time: time, amount: amount,
+            isNumbered: isNumbered)
+    }
+}
+
+extension OrderPairing {
+    /// Gives each paired order its stored id, and each new order an id that replaces none of `all` the stored ones.
+    func assignIDs(among all: [Item]) {
+        let holders = Dictionary(grouping: all.filter { !stored[$0.index].isLive }, by: \.number)
+        func rename(_ item: Item, to id: String) {
+            if id == item.id { return }
+            ledger.orders[item.index].id = id
+            // A webhook may still report the order by its number.
+            if item.isNumbered && !isJoinedLater(item) && table(of: item).mayHaveOnlyNumbers {
+                ledger.names.numbers[Int32(item.index)] = SaleReport.plain(item.number)
+            }
+        }
+        for (own, other) in pairs where !stored[other.index].isLive && !own.person.isEmpty {
+            if isJoinedLater(own) && own.person != other.person { continue }
+            let isMoved = moved.contains(own.index)
+            let isShared =
+                own.id != other.id || other.id != other.number || holders[other.number, default: []].count > 1
+            if !isJoinedLater(own) && (isMoved || isShared) {
+                ledger.names.settledBuyers[Int32(own.index)] = isMoved ? own.person : other.person
+            }
+            rename(own, to: other.id)
+        }
+        var taken = new.isEmpty ? [] : Set(all.map(\.id) + new.map(\.id))
+        for own in new where !isJoinedLater(own) && !own.person.isEmpty {
+            guard let others = holders[own.number] else { continue }
+            ledger.names.settledBuyers[Int32(own.index)] = .some(nil)
+            // Months later, the number may be that of a new system, whose webhooks will use it as it is.
+            let rivals = others.filter {
+                $0.person == own.person || abs($0.time - own.time) <= OrderLedger.maxDateDifference
+            }
+            guard rivals.contains(where: { $0.id == own.id }) else { continue }
+            var id = own.id
+            while !taken.insert(id).inserted { id += Order.dateSuffix(own.time) }
+            rename(own, to: id)
+        }
+    }
+
+    /// `KnownRefunds` recognises a return by its customer and time. That fails for a refund that was stored in another
+    /// zone, and proves little for one without a number if the files have no known sale.
+    mutating func alignRefunds(of orders: inout [EarlierOrder], _ people: [String], _ prefixes: ShopPrefixes) {
+        let refunded = orders.indices.filter { !orders[$0].refunds.isEmpty && !orders[$0].isCancelled }
+        let byPerson = Dictionary(grouping: refunded) { orders[$0].customer }
+        let buyers = Dictionary(refunded.map { (orders[$0].id, orders[$0].customer) }) { first, _ in first }
+        var returns: [String: [Int64: [Item]]] = [:]
+        for (index, refund) in ledger.returns.enumerated() {
+            let note = ledger.orders[Int(refund.order)]
+            let person =
+                buyers[prefixes.order(refund.original)] ?? (note.customer < 0 ? "" : people[Int(note.customer)])
+            guard let time = refund.time, note.isReturn || note.deductionIsRefund, !note.isReplaced else { continue }
+            returns[person, default: [:]][time, default: []].append(
+                Item(index, note.id, person, time, refund.minorUnits, lacksNumber: note.id.isEmpty))
+        }
+        var repeats: [Item] = []
+        for (person, sales) in byPerson {
+            var listed = returns[person, default: [:]]
+            let known = Dictionary(grouping: sales.flatMap { orders[$0].refunds }) { $0.time }
+            for (time, refunds) in known.sorted(by: { $0.key < $1.key }) {
+                let sum = refunds.reduce(Int64(0)) { $0 &+ $1.amount }
+                let shifted = listed.keys.filter { known[$0] == nil && Self.isZoneShift($0 - time) }.sorted()
+                    .first { listed[$0]?.reduce(Int64(0)) { $0 &+ $1.amount } == sum }
+                guard let rows = listed.removeValue(forKey: listed[time] == nil ? shifted ?? time : time) else {
+                    continue
+                }
+                repeats += rows.filter { row in row.amount == sum || refunds.contains { $0.amount == row.amount } }
+                for sale in sales where rows[0].time != time {
+                    for place in orders[sale].refunds.indices where orders[sale].refunds[place].time == time {
+                        orders[sale].refunds[place].time = rows[0].time
+                        if !rows[0].isNumbered { orders[sale].refunds[place].hasID = { _ in true } }
+                    }
+                }
+            }
+        }
+        repeats.sort { $0.index < $1.index }
+        guard pairs.isEmpty, let time = repeats.first?.time, repeats.allSatisfy({ !$0.isNumbered && $0.time == time }),
+            !conflicts.isSame(.repeated, repeats.map { ($0, $0) }, assuming: true)
+        else { return }
+        for row in repeats {
+            ledger.returns[row.index].isNew = true
+            // A file that has both rows numbers the second in this way.
+            ledger.orders[Int(ledger.returns[row.index].order)].id = row.id + "/2"
+        }
+    }
+}

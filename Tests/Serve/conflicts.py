@@ -1,0 +1,145 @@
+"""Imports files that disagree with earlier ones. An upload asks, a script is warned, and each answer has its totals."""
+
+from imports import await_intake, expire
+from served_shop import Shop, expect, expect_words
+from uploader import Uploader, start_with_uploads
+from weekly_files import await_totals, counts, run
+
+ROWS = "Customer ID,Date,Amount\n"
+RECEIPTS = "Receipt No,Customer ID,Date,Total\n"
+
+
+def conflicts(result: dict) -> list[str]:
+    return [question["kind"] for question in result["conflicts"]]
+
+
+def answer(mei: Uploader, table: str, kind: str, choice: str, *given: str) -> None:
+    upload = mei.read(mei.store({"week.csv": table}), list(given))
+    expect(upload["state"], "asking")
+    (question,) = upload["result"]["questions"]
+    expect((question["option"], question["kind"]), ("earlier", kind))
+    (answers,) = [each["answers"] for each in question["choices"] if each["name"] == choice]
+    assert "earlier" not in str(mei.send(mei.read(upload, [*given, *answers]))["result"]["remember"])
+
+
+def expect_known(shop: Shop, table: str, options: str = "") -> None:
+    result = run(shop, table, f"--compare {options}")
+    expect((counts(result)[:2], conflicts(result)), ([(0, "0.00")] * 2, []))
+
+
+def test_a_corrected_zone_moves_numbered_orders_both_ways(shop: Shop) -> None:
+    shop.start()
+    table = RECEIPTS + "".join(f"{100 + n},c{n},2025-03-1{n} 10:07,{n}0.00\n" for n in range(3, 7))
+    run(shop, table)
+    for zone, hour in ("Asia/Shanghai", "02"), ("America/Chicago", "15"):
+        result = run(shop, table, f"--compare --send --zone {zone}")
+        changed = result["comparison"]["changed"]
+        expect(changed["dates"], 4)
+        expect((changed["examples"][0]["after_time"][:16], conflicts(result)), (f"2025-03-13T{hour}:07", ["zone"]))
+        expect_known(shop, table, f"--zone {zone}")
+
+
+def test_a_corrected_zone_repeats_no_sale_and_no_refund_without_a_number(shop: Shop) -> None:
+    start_with_uploads(shop)
+    rows = ["7,2025-03-13,50.00\n", "8,2025-03-14,20.00\n", "9,2025-03-15,25.00\n", "7,2025-03-17,-10.00\n"]
+    run(shop, ROWS + "".join(rows))
+    answer(Uploader(shop), ROWS + "".join(rows), "zone", "same", "zone=Asia/Tokyo")
+    result = run(shop, ROWS + "".join(rows[1:]) + "8,2025-03-18,5.00\n", "--send --zone Asia/Tokyo")
+    expect(conflicts(result), [])
+    await_totals(shop, {"7": (1, 4000), "8": (2, 2500), "9": (1, 2500)})
+
+
+def test_a_daily_purchase_is_no_change_of_the_zone(shop: Shop) -> None:
+    shop.start()
+    # The clocks go forward on 30 March.
+    for day in 28, 29, 30:
+        table = ROWS + "".join(f"{name},2025-03-{day},3.50\n" for name in "789")
+        expect(conflicts(run(shop, table, "--send --zone Europe/Berlin")), [])
+    await_totals(shop, dict.fromkeys("789", (3, 1050)))
+
+
+def test_another_grouping_replaces_the_orders(shop: Shop) -> None:
+    shop.start()
+    table = RECEIPTS + "101,7,2025-03-13,10.00\n101,7,2025-03-13,20.00\n102,8,2025-03-14,5.00\n"
+    run(shop, table, "--send --order none")
+    result = run(shop, table)
+    expect(counts(result)[0], (0, "0.00"))
+    expect_words(result["report"], "--earlier grouping=separate")
+    await_totals(shop, {"7": (1, 3000), "8": (1, 500)})
+    expect_known(shop, table)
+
+
+def test_two_tills_keep_their_receipts_after_the_topics_have_expired(shop: Shop) -> None:
+    start_with_uploads(shop, erasure={"within": "30d"})
+    first = RECEIPTS + "1,ann,2025-03-13 10:01,10.00\n2,bo,2025-03-13 11:02,20.00\n"
+    second = RECEIPTS + "1,cy,2025-03-13 10:33,10.00\n2,di,2025-03-13 12:04,40.00\n"
+    third = RECEIPTS + "1,ann,2025-03-14 09:05,7.00\n2,eve,2025-03-14 09:26,8.00\n"
+    run(shop, first)
+    answer(Uploader(shop), second, "number", "separate")
+    await_totals(shop, {"ann": (1, 1000), "bo": (1, 2000), "cy": (1, 1000), "di": (1, 4000)})
+    await_intake(shop)
+    shop.stop()
+    expire(shop, "rfm.events", "rfm.requests")
+    shop.start()
+    expect(conflicts(run(shop, third, "--send")), ["number"])
+    await_totals(shop, {"ann": (2, 1700), "bo": (1, 2000), "cy": (1, 1000), "di": (1, 4000), "eve": (1, 800)})
+    for table in first, second, third:
+        expect_known(shop, table)
+
+
+def test_a_corrected_buyer_gets_the_order(shop: Shop) -> None:
+    start_with_uploads(shop)
+    table = RECEIPTS + "1,ann,2025-03-13 10:01,10.00\n2,bo,2025-03-13 11:02,20.00\n"
+    run(shop, table)
+    answer(Uploader(shop), table.replace("ann", "cy"), "buyer", "same")
+    await_totals(shop, {"ann": (0, 0), "bo": (1, 2000), "cy": (1, 1000)})
+    expect_known(shop, table.replace("ann", "cy"))
+
+
+def test_only_this_layouts_missing_orders_are_named_and_cancelled(shop: Shop) -> None:
+    start_with_uploads(shop)
+    first = RECEIPTS + "100,8,2025-03-12,5.00\n101,7,2025-03-13,7000.00\n102,8,2025-03-14,20.00\n"
+    run(shop, first)
+    run(shop, ROWS + "8,2025-03-13,3.00\n9,2025-03-14,4.00\n")
+    table = RECEIPTS + "103,7,2025-03-13,700.00\n102,8,2025-03-14,20.00\n104,9,2025-03-15,1.00\n"
+    result = run(shop, table)
+    expect_words(result["report"], "101 of 7", "--earlier missing=cancel")
+    expect([(each["order_id"], each["amount"]) for each in result["missing"]["examples"]], [("101", "7000.00")])
+    await_totals(shop, {"7": (2, 770_000), "8": (3, 2800), "9": (2, 500)})
+    mei = Uploader(shop)
+    mei.send(mei.read(mei.store({"week.csv": table}), result["missing"]["answers_to_cancel"]))
+    await_totals(shop, {"7": (1, 70_000), "8": (3, 2800), "9": (2, 500)})
+    expect_known(shop, first)
+
+
+def test_a_second_credit_note_without_a_number(shop: Shop) -> None:
+    """The files do not overlap, but two equal returns of one customer and day are divided between them."""
+    start_with_uploads(shop)
+    refund = "7,2025-03-17,-10.00\n"
+    run(shop, ROWS + "7,2025-03-13,50.00\n8,2025-03-14,20.00\n" + refund)
+    second = refund + "8,2025-03-18,30.00\n9,2025-03-19,30.00\n"
+    answer(Uploader(shop), ROWS + second, "repeated", "separate")
+    await_totals(shop, {"7": (1, 3000), "8": (2, 5000), "9": (1, 3000)})
+    for rows in second, refund + second:
+        expect_known(shop, ROWS + rows)
+
+
+def test_a_second_sale_without_a_number(shop: Shop) -> None:
+    start_with_uploads(shop)
+    run(shop, ROWS + "8,2025-03-17,20.00\n7,2025-03-17,10.00\n")
+    second = "7,2025-03-17,10.00\n9,2025-03-18,30.00\n"
+    answer(Uploader(shop), ROWS + second, "repeated", "separate")
+    await_totals(shop, {"7": (2, 2000), "8": (1, 2000), "9": (1, 3000)})
+    expect_known(shop, ROWS + "7,2025-03-17,10.00\n" + second)
+
+
+def test_new_columns_without_a_known_customer_raise_a_warning(shop: Shop) -> None:
+    start_with_uploads(shop)
+
+    def is_unfamiliar(table: str, options: str = "") -> bool:
+        return run(shop, table, f"--compare {options}")["comparison"]["is_unfamiliar"]
+
+    expect(is_unfamiliar(RECEIPTS + "1,ann,2025-03-13,10.00\n", "--send"), False)
+    expect(is_unfamiliar(RECEIPTS + "2,bo,2025-03-14,10.00\n"), False)
+    expect(is_unfamiliar(ROWS + "ann,2025-03-14,12.00\nmill,2025-03-15,900.00\n"), False)
+    expect(is_unfamiliar(ROWS + "mill,2025-03-14,800.00\nmill,2025-03-15,900.00\ndairy,2025-03-15,70.00\n"), True)
