@@ -37,7 +37,7 @@ import Testing
         ("contacts:GROUP:11/complete", .complete(shard: 11)), ("contacts:GROUP:paused", .pause(.paused)),
         ("contacts:GROUP:resumed", .pause(.resumed)), ("contacts:GROUP:restored", .pause(.restored)),
         ("restore:GROUP", .restoreMarker), ("profiles:GROUP:7", .profileMarker(shard: 7)),
-        ("cockpit:GROUP:access", .accessMarker),
+        ("cockpit:GROUP:access", .accessMarker), ("undone:GROUP:5-9", .undoneImport(name: "5-9")),
     ]
 
     @Test(arguments: keys) func aKeyBelongsToExactlyOneGroup(pattern: String, key: VersionsRecord.Key) {

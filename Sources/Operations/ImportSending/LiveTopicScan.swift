@@ -54,8 +54,12 @@ final class LiveTopicScan {
     /// not have forwarded them to its output topic yet.
     func readRequests(_ topic: String, of live: LiveTopics) throws(TextFailure) {
         let decoder = RecordDecoder(.native(topic: topic), money: money)
+        // This user need not be allowed to read the versions.
+        var published = PublishedState(group: live.brokers.group)
+        if live.counts[live.outputs.versions] != nil { try? published.read(live.outputs.versions, live.reader) }
         try live.forEachRecord(of: topic) { record, _ in
             let headers = live.reader.headers(of: record)
+            if published.isUndone(offset: record.offset, timestamp: record.timestamp, headers: headers) { return }
             guard headers.contains(where: { $0.name == "rfm-backfill" }), case .event = decoder.decode(record.value)
             else { return }
             process(record.value, String(decoding: decoder.event.pointee.customer, as: UTF8.self), headers, decoder)

@@ -22,6 +22,7 @@ package struct VersionsRecord: Equatable, Sendable {
         case profileMarker(shard: Int32)
         /// The trace of a cockpit that has revoked a token, or changed or removed a user.
         case accessMarker
+        case undoneImport(name: String)
     }
 
     package enum PauseCounter: String, Sendable { case paused, resumed, restored }
@@ -98,7 +99,7 @@ package struct VersionsRecord: Equatable, Sendable {
     /// Whether backups and restores carry the record. The markers describe topics and files that a restore replaces.
     package var isLasting: Bool {
         switch key {
-        case .rules, .fit, .edit, .history, .complete, .pause: true
+        case .rules, .fit, .edit, .history, .complete, .pause, .undoneImport: true
         case .restoreMarker, .profileMarker, .accessMarker: false
         }
     }
@@ -116,7 +117,7 @@ package struct VersionsRecord: Equatable, Sendable {
             return VersionsRecord(key, sum.encoded)
         case .pause:
             return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
-        case .fit, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker:
+        case .fit, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport:
             return preferred
         }
     }
@@ -134,6 +135,7 @@ extension VersionsRecord.Key {
         case .restoreMarker: "restore:\(group)"
         case .profileMarker(let shard): "profiles:\(group):\(shard)"
         case .accessMarker: "cockpit:\(group):access"
+        case .undoneImport(let name): "undone:\(group):\(name)"
         }
     }
 
@@ -147,6 +149,7 @@ extension VersionsRecord.Key {
             switch kind {
             case "contacts" where isOfGroup: Self.contactKey(name)
             case "fit" where isOfGroup: .fit(name: Self.text(name))
+            case "undone" where isOfGroup: .undoneImport(name: Self.text(name))
             case "edit" where isOfGroup: Self.editKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
             case "cockpit" where isOfGroup && Self.text(name) == "access": .accessMarker

@@ -16,6 +16,8 @@ final class CatchUp {
     /// Whether a merge is announced if only subscribers know its id. The restores of 0.4.0 lack this, so that their
     /// batches replay unchanged.
     var announcesEarlyMerges = true
+    /// Whether the gap is read without its imports (see Engine+UndoneImport).
+    var undoesImports = false
     /// Present if a recount has deleted imported orders (see Engine+ImportWait).
     var importWait: ImportWait?
     /// The time of the latest published decision.
@@ -113,6 +115,7 @@ final class CatchUp {
         var flags = UInt8(isComplete ? 1 : 0) | (isRecount ? 2 : 0) | (announcesEarlyMerges ? 4 : 0)
         if importWait != nil { flags |= 8 }
         if !lingering.isEmpty { flags |= 16 }
+        if undoesImports { flags |= 32 }
         buffer.append(flags)
         for number in [publishedUpTo, Int64(cursor ?? -1), Int64(records.count)] { buffer.append(number) }
         buffer.append(UInt32(playbookStarts.count))
@@ -131,6 +134,7 @@ final class CatchUp {
         let (restoredAt, flags) = try (reader.read(Int64.self), reader.read(UInt8.self))
         self.init(restoredAt: restoredAt, isComplete: flags & 1 != 0, isRecount: flags & 2 != 0)
         announcesEarlyMerges = flags & 4 != 0
+        undoesImports = flags & 32 != 0
         publishedUpTo = try reader.read()
         let position: Int = try reader.read()
         (cursor, expectedRecords) = (position < 0 ? nil : position, try reader.read())
@@ -143,7 +147,7 @@ final class CatchUp {
         if flags & 16 != 0 {
             for _ in 0..<(try reader.read(UInt32.self)) { lingering.insert(try reader.readShortText()) }
         }
-        guard flags <= 31, position >= -1, publishedUpTo <= Limits.latestTime else {
+        guard flags <= 63, position >= -1, publishedUpTo <= Limits.latestTime else {
             throw .init(offset: reader.offset)
         }
     }

@@ -14,9 +14,11 @@ extension Engine {
 
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(
-        restoredAt: Int64, isComplete: Bool, isErased: (UnsafeRawBufferPointer) -> Bool = { _ in false }
+        restoredAt: Int64, isComplete: Bool, undoesImports: Bool = false,
+        isErased: (UnsafeRawBufferPointer) -> Bool = { _ in false }
     ) {
         let next = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
+        next.undoesImports = undoesImports
         passImportWait(to: next, except: isErased)
         catchUp = next
         for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
@@ -33,6 +35,7 @@ extension Engine {
         }
         for var item in announcements {
             let version = exchange(&item.version, with: "")
+            if catchUp.undoesImports { item.cause = .version }
             catchUp[catchUp.key(id)].fold(item)
             // A departure from a shard without a clock carries the wall time.
             if item.kind.isMergeOrErasure { continue }
@@ -171,6 +174,7 @@ extension Engine {
             guard let result = known.result(ofWait: wait.playbook, since: wait.since).map({ known[$0] }),
                 result.decidedAt <= now, (result.kind, result.value) != (.trialSkipped, PlaybookReason.merged.rawValue)
             else { continue }
+            if catchUp.undoesImports && awaitsFile(wait, ordinal, at: result.decidedAt) { continue }
             state.steps.removeAll { $0 == wait }
             adopt(after: wait) { item in
                 // An entry is listed twice if both its trial and its action were read.

@@ -38,7 +38,9 @@ extension Engine {
     @discardableResult
     func recreateNewcomers(_ state: CatchUp) -> Bool {
         let ids = state.sortedNewcomers.filter { !$0.withUnsafeBytes(awaitsImport) }
-        for id in ids.prefix(Limits.deadlinesPerSlice) { id.withUnsafeBytes(recreateIfLost) }
+        for id in ids.prefix(Limits.deadlinesPerSlice) {
+            id.withUnsafeBytes { state.undoesImports ? dismissIfImported($0, state) : recreateIfLost($0) }
+        }
         return ids.count <= Limits.deadlinesPerSlice
     }
 
@@ -65,7 +67,10 @@ extension Engine {
     private func recreateIfAnnounced(_ id: UnsafeRawBufferPointer) {
         guard let catchUp, table.find(id, hash: table.hash(id)) == nil,
             case let known = catchUp[catchUp.key(id)], known.departure == nil, table.count < limits.customers,
-            suspensions[Array(id)] == nil, let first = known.first(where: { $0.kind.subject != nil })
+            suspensions[Array(id)] == nil,
+            let first = known.first(where: {
+                $0.kind.subject != nil || catchUp.undoesImports && $0.kind == .trialEntered
+            })
         else { return }
         let now = clock ?? min(first.decidedAt, catchUp.restoredAt)
         clock = now
@@ -88,6 +93,7 @@ extension Engine {
     private func reconcile(_ id: UnsafeRawBufferPointer, _ state: CatchUp) {
         let key = state.key(id)
         guard state.holds(key), !awaitsImport(id), let ordinal = catchUp(id, to: nil), let now = clock else { return }
+        if state.undoesImports { withdrawImportedActions(ordinal, key, state) }
         let row = table.row(ordinal)
         let savedBlock = store.open(row)
         if state.recounts(key) {
@@ -109,7 +115,9 @@ extension Engine {
     }
 
     /// Emits what a held customer's subscribers lack. If the id `isLeaving`, that is the end of all that they hold open.
-    func announceDifferences(_ features: Features, _ decision: Decision, isLeaving: Bool) {
+    /// Its rungs then stay as they were announced, unless it `hasNoSuccessor` that a merge event would name.
+    func announceDifferences(_ features: Features, _ decision: Decision, isLeaving: Bool, hasNoSuccessor: Bool = false)
+    {
         guard let catchUp, let key = heldKey(decision.ordinal) else { return }
         var known = catchUp[key]
         if known.departure != nil {
@@ -124,7 +132,8 @@ extension Engine {
         catchUp.isAnnouncing = true
         defer { catchUp.isAnnouncing = false }
         let pass = Reconciliation(
-            engine: self, row: table.row(decision.ordinal), features: features, base: decision, isLeaving: isLeaving)
+            engine: self, row: table.row(decision.ordinal), features: features, base: decision, isLeaving: isLeaving,
+            hasNoSuccessor: hasNoSuccessor)
         pass.run(known, publishedUpTo: catchUp.publishedUpTo)
     }
 
@@ -159,6 +168,7 @@ private struct Reconciliation {
     let features: Features
     let base: Engine.Decision
     var isLeaving = false
+    var hasNoSuccessor = false
     var isUndo = false
 
     func run(_ known: [Announcement], publishedUpTo: Int64) {
@@ -175,7 +185,7 @@ private struct Reconciliation {
         let rung = Int(row.pointee.rung(ladder))
         let current = rung < source.rungs.count ? source.rungs[rung].name : ""
         let from = move?.value ?? current
-        let to = isLeaving ? from : current
+        let to = isLeaving && !hasNoSuccessor ? from : current
         let entry = isLeaving ? nil : engine.find(.downgrade, code.key, row)
         // A change of rung ends a pending downgrade without a withdrawal.
         if let notice, notice.isOpen, notice.order >= (move ?? notice).order, code.grace > 0 {

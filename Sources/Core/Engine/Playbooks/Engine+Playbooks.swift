@@ -75,6 +75,25 @@ extension Engine {
         playbookStates[ordinal].steps = pass.state.steps
     }
 
+    /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
+    func awaitsMissingOrders(_ wait: PlaybookState.Step, _ playbook: Playbook, _ ordinal: Int, at now: Int64) -> Bool {
+        let areMissing =
+            ordersKnownUntil.map { wait.since + playbook.source.wait > $0 || now - $0 > Engine.freshPeriod }
+            ?? orderOutages.contain(now)
+        return areMissing && restsOnSilence(wait, playbook, ordinal)
+    }
+
+    fileprivate func restsOnSilence(_ wait: PlaybookState.Step, _ playbook: Playbook, _ ordinal: Int) -> Bool {
+        switch playbook.trigger {
+        case .once: return false
+        case .warning: return true
+        case .tag(let index): return rules.tags[index].readsSilence
+        case .ladder(let index, _, _):
+            let rung = Int(table.row(ordinal).pointee.rung(index))
+            return wait.lastOrder != .max || rules.ladders[index].source.isLost(rung)
+        }
+    }
+
     /// Emits the withdrawal of an action, or the skip that ends a wait.
     func emitEnd(of step: PlaybookState.Step, _ reason: PlaybookReason, _ features: Features, _ decision: Decision) {
         emitTrial(
@@ -164,7 +183,7 @@ private struct PlaybookPass {
         if let reason = reasonToEnd(state.steps[index], playbook) { return end(index, reason) }
         if engine.undo.isShadow && hasEntered(during: state.steps[index]) { return end(index, .again) }
         if decision.cause == .deadline && engine.imports.hasResumed(at: now)
-            && restsOnSilence(state.steps[index], playbook)
+            && engine.restsOnSilence(state.steps[index], playbook, decision.ordinal)
         {
             return end(index, .ended)
         }
@@ -189,7 +208,7 @@ private struct PlaybookPass {
         } else if isMissed(state.steps[index], playbook) {
             end(index, .ended)
         } else if engine.pausesActions && decision.mute != .rebuild || isHeld
-            || awaitsMissingOrders(state.steps[index], playbook)
+            || engine.awaitsMissingOrders(state.steps[index], playbook, decision.ordinal, at: now)
         {
             state.steps[index].until = entryTime(playbook, from: now + 1)
         } else if awaitsPayment(state.steps[index], playbook) {
@@ -229,25 +248,6 @@ private struct PlaybookPass {
     /// Returns true if the edited rules have already let the customer in while the shadow was still waiting.
     private func hasEntered(during wait: PlaybookState.Step) -> Bool {
         state.entries.contains { $0.playbook == wait.playbook && $0.time > max(wait.since, engine.undo.editedAt) }
-    }
-
-    /// Returns true if orders may be missing, and one of them could show that the customer was not silent after all.
-    private func awaitsMissingOrders(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
-        let areMissing =
-            engine.ordersKnownUntil.map { wait.since + playbook.source.wait > $0 || now - $0 > Engine.freshPeriod }
-            ?? engine.orderOutages.contain(now)
-        return areMissing && restsOnSilence(wait, playbook)
-    }
-
-    private func restsOnSilence(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
-        switch playbook.trigger {
-        case .once: return false
-        case .warning: return true
-        case .tag(let index): return engine.rules.tags[index].readsSilence
-        case .ladder(let index, _, _):
-            let rung = Int(engine.table.row(decision.ordinal).pointee.rung(index))
-            return wait.lastOrder != .max || engine.rules.ladders[index].source.isLost(rung)
-        }
     }
 
     /// Returns true if a pending order postpones the entry. It does not end the wait, because it may never be paid.

@@ -37,7 +37,7 @@ package final class BackupCut {
         }
     }
 
-    static let catchUpOmission =
+    package static let catchUpOmission =
         "rfmd has not caught up since its restore or recount: let it run, and then make a new backup"
 
     private let options: Options

@@ -113,7 +113,9 @@ extension Restore {
             return Digest(of: record.value ?? [], seed: UInt64(truncatingIfNeeded: record.writtenAt ?? 0))
         }
         try cluster.scan(name, from: start) { record, _ in present.insert(identity(record)) }
+        let published = self.published
         func add(_ record: CopiedRecord, _: Int32) throws {
+            if published.isUndone(record) { return }
             if isErasedSince(record) {
                 record.key?.withUnsafeBytes(noteIfNewlyErased)
             } else if present.insert(identity(record)).inserted {
@@ -130,10 +132,10 @@ extension Restore {
     /// then be killed.
     func keepImportedOwners(_ ports: any RestorePorts) throws -> [CopiedRecord] {
         var (orders, owners) = (Set<Digest>(), [CopiedRecord]())
-        let document = Document()
+        let (document, published) = (Document(), self.published)
         for (key, name) in options.ownTopics where key == "events" || key == "requests" {
             try scanGap(key, name) { record, _ in
-                guard record.has(header: SourceRecord.importHeader) else { return }
+                guard record.has(header: SourceRecord.importHeader), !published.isUndone(record) else { return }
                 let order = record.value?.withUnsafeBytes { document.read($0)?.member("order_id")?.asText }
                 if let order { orders.insert(Digest(of: Array(order.utf8))) }
             }

@@ -33,7 +33,7 @@ package final class Restore {
     let origin: any RestoreCluster
     /// The origin's topics, by their keys in `outputs.topics`.
     let formerNames: [String: String]
-    let open: () throws -> BackupReader
+    package let open: () throws -> BackupReader
     let erasedInBackup: ErasedList
     /// The ids that were erased in the gap, and that the restore has found in the backup or in rfmd's topics. The
     /// erased list has only digests, so the intake announces any other erasure when an input names its id (decision
@@ -42,7 +42,9 @@ package final class Restore {
     /// The ids that have events from a state that began after the backup, such as that of a recount which this restore
     /// undoes.
     private var announcedByLaterState: Set<[UInt8]> = []
-    private var lasting: LastingRecords
+    var lasting: LastingRecords
+    /// The imports that this restore takes back.
+    package private(set) var undone: UndoneImport?
     var backup: BackupManifest { plan.backup }
     var topics: OutputTopics { options.topics }
 
@@ -88,6 +90,8 @@ package final class Restore {
         plan = try RestorePlan(backup, survey, placement: placement, options, cluster, origin: origin)
         (lasting, erasedInBackup) = (saved, saved.erased)
         _ = try readLastingRecords()
+        if options.undoesImports { undone = try undoImports() }
+        try checkUndoneImports()
         try checkConfiguration()
     }
 
@@ -184,7 +188,7 @@ package final class Restore {
         try cluster.awaitTransactions(in: kept)
         if origin.id != cluster.id { try origin.awaitTransactions(in: backup.outputs.keys.sorted()) }
         let stored = try readLastingRecords()
-        let owners = try keepImportedOwners(ports)
+        let owners = options.undoesImports ? [] : try keepImportedOwners(ports)
         // The plan may have waited long for its confirmation, and the state is still untouched.
         try checkGap()
 
@@ -374,7 +378,8 @@ package final class Restore {
             erased[exactly: id].map { $0.returnedAt == nil } ?? false
         }
         return { [self] shard, engine in
-            engine.beginCatchUp(restoredAt: now, isComplete: isComplete, isErased: isErased)
+            engine.beginCatchUp(
+                restoredAt: now, isComplete: isComplete, undoesImports: options.undoesImports, isErased: isErased)
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
                 try chunk().array.withUnsafeBytes {
                     var reader = ByteReader($0)
@@ -382,7 +387,9 @@ package final class Restore {
                         // An id whose inputs may be lost becomes a customer at the end of the gap. That must not happen
                         // to an erased id, nor to an address in an unusual spelling, which an erasure in the gap would
                         // miss because it searches only the customers for other spellings.
-                        let mayBeLost = lacksInputs && erased[id] == nil && id.respelledAddress == nil
+                        // An undo keeps no customer for such an id, so its spelling does not matter.
+                        let mayBeLost =
+                            erased[id] == nil && (options.undoesImports || lacksInputs && id.respelledAddress == nil)
                         try engine.addAnnouncements(reader.readLengthPrefixed(), for: id, mayBeLost: mayBeLost)
                     }
                 }

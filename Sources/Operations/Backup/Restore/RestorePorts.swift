@@ -34,6 +34,8 @@ package struct RestoreOptions {
     package var contactsCustomers: Bool
     /// A recount restores a reduced backup, and then reads all inputs as backfill. It has no gap to catch up with.
     package var isRecount = false
+    /// Whether the imports since the backup are taken back.
+    package var undoesImports = false
 
     package init(group: String, topics: OutputTopics, version: Version, sources: [String]) {
         (self.group, self.topics, self.version, self.sources) = (group, topics, version, sources)

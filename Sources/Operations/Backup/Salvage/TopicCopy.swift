@@ -73,7 +73,7 @@ package struct TopicCopy {
         guard let record = VersionsRecord(key: key, value: value, group: group) else { return false }
         switch record.key {
         case .rules where versions.contains(where: { $0.key == record.key }): return false
-        case .rules, .fit, .edit:
+        case .rules, .fit, .edit, .undoneImport:
             versions.removeAll { $0.key == record.key }
             if record.value != nil { versions.append(record) }
             return true

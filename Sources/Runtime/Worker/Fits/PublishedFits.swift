@@ -15,6 +15,7 @@ package struct PublishedFits: Sendable, Equatable {
     private let group: String
     /// The latest entry for each key, newest first. These are the entries that log compaction keeps.
     private var entries: [Entry] = []
+    private var discardedPeriods: [ClosedRange<Int64>] = []
 
     package init(group: String) { self.group = group }
 
@@ -22,7 +23,15 @@ package struct PublishedFits: Sendable, Equatable {
     package mutating func add(_ record: VersionsRecord) {
         let key = record.key.text(group: group)
         entries.removeAll { $0.key == key }
-        if record.value != nil { entries.insert(Entry(key: key, record: record.fit), at: 0) }
+        let fit = record.fit
+        if let fit, discardedPeriods.contains(where: { $0.contains(fit.publishedAt) }) { return }
+        if record.value != nil { entries.insert(Entry(key: key, record: fit), at: 0) }
+    }
+
+    /// Drops the fits that may have learned from an undone import, also if a restore writes them again.
+    mutating func discard(publishedIn period: ClosedRange<Int64>) {
+        discardedPeriods.append(period)
+        entries.removeAll { period.contains($0.record?.publishedAt ?? .min) }
     }
 
     /// All readable records, newest first.

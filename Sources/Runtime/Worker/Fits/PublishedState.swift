@@ -1,6 +1,7 @@
 // What has been published for a consumer group in `rfm.versions` and controls its daemons: the fits, the edits, the
-// pause of actions and the restore marker.
+// pause of actions, the undone imports and the restore marker.
 import Codec
+import Intake
 import Model
 import Rules
 
@@ -13,6 +14,7 @@ package struct PublishedState: Sendable, Equatable {
     package private(set) var pause: ActionPause
     /// Whether the group's `RestoreMarker` is set.
     package private(set) var isRestoring = false
+    package private(set) var undoneImports: [UndoneImport] = []
 
     package init(group: String) {
         self.group = group
@@ -26,6 +28,10 @@ package struct PublishedState: Sendable, Equatable {
         case .edit: edits.add(record)
         case .pause: pause.add(record)
         case .restoreMarker: isRestoring = RestoreMarker.isSet(record)
+        case .undoneImport:
+            guard let undone = UndoneImport(record) else { return }
+            undoneImports.append(undone)
+            fits.discard(publishedIn: undone.period)
         case .rules, .history, .complete, .profileMarker, .accessMarker: break
         }
     }
@@ -40,6 +46,12 @@ package struct PublishedState: Sendable, Equatable {
         }
         self = state
         end = max(end, newEnd)
+    }
+
+    /// Returns true if a record of `rfm.requests` belongs to an import that was taken back.
+    package func isUndone(offset: Int64, timestamp: Int64?, headers: [RecordHeader]) -> Bool {
+        undoneImports.contains { $0.offsets.contains(offset) && $0.timestamps.contains(timestamp ?? 0) }
+            && headers.contains { $0.name == SourceRecord.importHeader }
     }
 
     /// Checks whether `next` can replace the current rules, which use `fit`. Returns an error message with the remedy,

@@ -28,6 +28,8 @@ final class IntakeIdentity {
     /// How far the contact ledger has been read, and when to read on, in elapsed ms.
     private var ledgerOffset: Int64?
     private var nextLedgerReadAt = Int64.min
+    /// Says which imports were taken back. It is nil until `readLedger` has run.
+    private(set) var published: PublishedState?
     private var nextPeriodAt = Int64.min
     private var stalledReminder = Reminder()
     /// When this intake first looked for stalled merges, in elapsed ms.
@@ -73,6 +75,7 @@ final class IntakeIdentity {
     func readLedger(
         _ options: IntakeOptions, _ reader: any LogReader, _ clock: TrustedClock, _ member: GroupMember
     ) throws(TransportFailure) {
+        try readUndoneImports(options, reader, member)
         guard clock.elapsed() >= nextLedgerReadAt, options.rules?.keepsContacts == true else { return }
         if ledgerOffset == nil { router.ledger = ContactLedger(group: options.group, now: clock.now()) }
         ledgerOffset = try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
@@ -82,6 +85,18 @@ final class IntakeIdentity {
         }
         nextLedgerReadAt =
             (0..<options.partitions).allSatisfy(router.ledger.isComplete) ? .max : clock.elapsed() + 1_000
+    }
+
+    /// Learns which imports were taken back. One reading is enough, because no intake runs during an undo.
+    private func readUndoneImports(_ options: IntakeOptions, _ reader: any LogReader, _ member: GroupMember)
+        throws(TransportFailure)
+    {
+        guard published == nil, options.sources.contains(where: { $0.topic == topics.requests }) else { return }
+        var state = PublishedState(group: options.group)
+        try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
+            try state.read(topics.versions, reader, progress: member.pollWhileBusy)
+        }
+        published = state
     }
 
     /// Ignores a timestamp from the far future, which would keep erased ids from returning after a move.

@@ -78,6 +78,12 @@ final class IntakeMapper {
                 rfmd_prefetch_lines_to_read(value.baseAddress, value.count, 4)
             }
             let (headers, timestamp) = (headers(record), record.timestamp ?? now.wallTime)
+            if !headers.isEmpty, partition.topic == requestsTopic,
+                identity?.published?.isUndone(offset: record.offset, timestamp: record.timestamp, headers: headers)
+                    == true
+            {
+                continue
+            }
             // Hold the record back until the clock is steady, as shards do. Either the producer's clock or the local
             // one may be wrong, and that should not cause a rejection.
             if usesWallClock && !now.isSteady && timestamp > now.wallTime + toleranceOfUnsteadyClock {

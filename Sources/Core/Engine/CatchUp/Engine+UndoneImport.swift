@@ -1,0 +1,57 @@
+// Ends what only an undone import has caused, in a catch-up that reads the gap without that import (decision 0097).
+import Model
+import Rules
+
+extension Engine {
+    /// Returns true if only the next file could have ended the wait at that time.
+    func awaitsFile(_ wait: PlaybookState.Step, _ ordinal: Int, at time: Int64) -> Bool {
+        guard imports.standsStill, let playbook = rules.playbooks.first(where: { $0.source.name == wait.playbook })
+        else { return false }
+        return awaitsMissingOrders(wait, playbook, ordinal, at: time)
+    }
+
+    /// Withdraws the published actions to which the second reading has not led. Their entries stay, so that no message
+    /// is repeated. A catch-up never triggers a one-off campaign, so it cannot judge those.
+    func withdrawImportedActions(_ ordinal: Int, _ key: Digest, _ state: CatchUp) {
+        adoptTrials(ordinal, includesUnmatched: false)
+        let entries = state[key].filter { entry in
+            entry.kind == .trialEntered
+                && rules.playbooks.contains { $0.source.name == entry.name && $0.source.onceTime == nil }
+        }
+        if entries.isEmpty { return }
+        adoptTrials(ordinal)
+        func isImported(_ step: PlaybookState.Step) -> Bool {
+            entries.contains { $0.name == step.playbook && $0.decidedAt >= step.since }
+        }
+        let actions = playbookStates[ordinal].steps.filter { $0.isAction && isImported($0) }
+        playbookStates[ordinal].steps.removeAll(where: isImported)
+        withCorrection(ordinal) { features, decision in
+            for action in actions where action.until > decision.decidedAt {
+                emitEnd(of: action, .ended, features, decision)
+            }
+        }
+    }
+
+    /// Tells subscribers that an id which only the import had brought has no orders, and keeps no customer for it. An
+    /// erasure event would make marketing systems delete the person.
+    func dismissIfImported(_ id: UnsafeRawBufferPointer, _ state: CatchUp) {
+        let isKnown = hasCustomer(id) || state.expectation(of: id) != nil
+        recreateIfLost(id)
+        guard !isKnown, let ordinal = catchUp(id, to: state.publishedUpTo) else { return }
+        adoptTrials(ordinal)
+        withCorrection(ordinal) { features, decision in
+            announceDifferences(features, decision, isLeaving: true, hasNoSuccessor: true)
+            endPlaybooks(.ended, features, decision)
+        }
+        state.records[state.key(id)] = nil
+        removeCustomer(ordinal)
+    }
+
+    private func withCorrection(_ ordinal: Int, _ body: (Features, Decision) -> Void) {
+        withDecision(ordinal, mute: .none) { features, decision in
+            var decision = decision
+            decision.cause = .version
+            body(features, decision)
+        }
+    }
+}

@@ -1,0 +1,77 @@
+// Takes back the imports since a backup, and keeps a later restore from bringing them back (decision 0097).
+import Codec
+import Intake
+import Model
+import Threads
+import Worker
+
+extension Restore {
+    /// Finds the imported records of the gap, and adds the record that makes the intake pass over them.
+    func undoImports() throws -> UndoneImport {
+        guard var start = sameOffsets(topics.requests)?.first else {
+            throw TextFailure(
+                text: "an import can be taken back only with 'identity' or 'erasure', and not after a recount or a move"
+            )
+        }
+        try require(
+            options.acceptsLoss || !plan.mayLackInputs && plan.unreadable.isEmpty,
+            "records since the import have been deleted, so taking it back would lose more than the import")
+        // An earlier import stays, even if the intake had not read it at the backup.
+        try forEachSaved(.requests) { record, _ in start = max(start, record.offset + 1) }
+        let now = max(backup.time, cluster.clock.now())
+        var end = start
+        var times: ClosedRange<Int64>?
+        try cluster.scan(topics.requests, from: [start]) { record, _ in
+            guard record.has(header: SourceRecord.importHeader) else { return }
+            let time = record.timestamp ?? 0
+            let known = times ?? time...time
+            times = min(time, known.lowerBound)...max(time, known.upperBound)
+            end = record.offset + 1
+        }
+        let found = UndoneImport(period: backup.time...now, offsets: start..<end, timestamps: times ?? now...now)
+        if let begun = published.undoneImports.first(where: { $0.record.key == found.record.key }) { return begun }
+        try require(hasApplied(requestsUpTo: end), "rfmd has not read the whole import yet: let it run, and try again")
+        lasting.add(found.record)
+        return found
+    }
+
+    /// An import's opt-outs stay only if they have reached the contact ledger. After an interrupted undo, which has
+    /// checked that, the topics that show it may be empty.
+    private func hasApplied(requestsUpTo end: Int64) throws -> Bool {
+        var isApplied = true
+        try cluster.scan(topics.intake) { record, _ in
+            guard case .positions(let source, let offsets)? = record.intakeState else { return }
+            if source == topics.requests { isApplied = offsets.allSatisfy { $0 >= end } }
+        }
+        var next: [Int32: Int64] = [:]
+        try cluster.scan(topics.journal) { record, shard in
+            let batch = record.value?.withUnsafeBytes { JournalRecord($0) }
+            next[shard] = batch?.offsets[topics.events]
+        }
+        for (shard, offset) in next {
+            let events = TopicPartition(topic: topics.events, partition: shard)
+            if try cluster.first(in: events, from: offset, where: { $0.has(header: "rfm-backfill") }) != nil {
+                return false
+            }
+        }
+        return isApplied
+    }
+
+    /// Refuses a state from between an import and its undo. The shards may come from snapshots, which have their own times.
+    func checkUndoneImports() throws {
+        if options.isRecount || options.acceptsLoss { return }
+        let times = [backup.time] + backup.shards.map(\.record.time)
+        for earlier in published.undoneImports where earlier != undone {
+            try require(
+                !times.contains(where: earlier.wasInForce),
+                "this state holds an import that was taken back at \(CivilTime.text(earlier.period.upperBound)): "
+                    + "choose an older or a newer backup, or use --accept-loss to get the import back")
+        }
+    }
+}
+
+extension PublishedState {
+    func isUndone(_ record: CopiedRecord) -> Bool {
+        isUndone(offset: record.offset, timestamp: record.timestamp, headers: record.headers)
+    }
+}
