@@ -176,7 +176,7 @@ let package = Package(
             "Operations/Repairs",
             [
                 "Model", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Intake", "Worker", "LocalLog",
-                "SnapshotStore", "Delivery", "Settings", "Config", "Backup", "Offline", "Folders", "Topics",
+                "SnapshotStore", "Delivery", "Cockpit", "Settings", "Config", "Backup", "Offline", "Folders", "Topics",
                 "DeadLetters",
             ]),
         library(
@@ -250,8 +250,8 @@ let package = Package(
             "Services/Supervisor",
             [
                 "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
-                "Reporting", "Cockpit", "Settings", "Config", "Folders", "Topics", "Hosting", "Receiver", "Daemon",
-                "SenderService", "CockpitService",
+                "Reporting", "Cockpit", "Settings", "Config", "Folders", "Topics", "Repairs", "Hosting", "Receiver",
+                "Daemon", "SenderService", "CockpitService",
             ]),
 
         // CLI: parses arguments and prints.

@@ -4,6 +4,7 @@ import { h, t, small, icon, card, clock, day, num } from './ui.js';
 import { authorName, explained } from './refusals.js';
 import { answersCard, questionsForm } from './upload-questions.js';
 import { preview, readingDetails } from './upload-preview.js';
+import { undoStrip } from './upload-undo.js';
 
 /**
  * @typedef {{bytes: number, unpacked_bytes: number, files: number, piece_bytes: number}} Limits
@@ -214,14 +215,17 @@ export default {
   async load() {
     if (!mayUpload()) return {};
     const uploads = await ask('uploads');
-    return { ...uploads, isChanging: ['receiving', 'reading', 'sending'].includes(uploads.current?.state) };
+    const isBusy = ['receiving', 'reading', 'sending'].includes(uploads.current?.state);
+    return { ...uploads, isChanging: isBusy || Boolean(uploads.undo?.running) };
   },
   figures: () => true,
-  render({ limits, current, latest }) {
+  render({ limits, current, latest, undo }) {
     if (!limits) return page(t('nav.upload'), t('upload.forbidden'));
     const problem = failure && problemBox(failureText(limits));
-    if (!OPEN_STATES.includes(current?.state))
-      return page(t('nav.upload'), t('upload.lead'), problem ?? outcome(current), dropZone(limits), latestCard(latest));
+    if (!OPEN_STATES.includes(current?.state)) {
+      const parts = [problem ?? outcome(current), undoStrip(undo), !undo?.running && dropZone(limits)];
+      return page(t('nav.upload'), t('upload.lead'), ...parts, latestCard(latest));
+    }
     const { state, files, author } = current,
       names = h('bdi', {}, files.map(file => file.name).join(t('comma'))),
       isUnsaved = state !== 'sending' && !current.problem,

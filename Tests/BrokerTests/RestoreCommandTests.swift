@@ -240,3 +240,33 @@ extension TransportTests {
         }
     }
 }
+
+extension TransportTests {
+    @Suite struct RestoreWithoutImports {
+        @Test func theDocumentedStepsTakeBackAnImportForGood() throws {
+            let shop = try Shop("unimported", "identity: {}\npartitions: 2")
+            let export = "customer_id,order_id,date,amount\nb,901,2024-01-20,5.00\nold,902,2024-01-21,6.00\n"
+            let (file, between) = (try shop.files.write(export, to: "orders.csv"), shop.files.url("between").path)
+            var daemon = try shop.start()
+            try shop.order("a", "b")
+            try shop.awaitOrders("a,1 b,1", savingTo: shop.backup)
+            try shop.rfmd("import", file, "--send", "--currency", "USD")
+            try shop.order("a")
+            try shop.awaitOrders("a,2 b,2 old,1", savingTo: between)
+            try daemon.stop()
+
+            #expect(try shop.rfmd("restore", shop.backup, "--without-imports", "--yes").contains("TAKE BACK"))
+            daemon = try shop.start()
+            try shop.awaitOrders("a,2 b,1")
+            try daemon.stop()
+
+            #expect(try shop.rfmd("restore", between, "--yes", status: 1).contains("was taken back"))
+            try shop.rfmd("restore", shop.backup, "--yes")
+            daemon = try shop.start()
+            try shop.awaitOrders("a,2 b,1")
+            try shop.rfmd("import", file, "--send", "--currency", "USD")
+            try shop.awaitOrders("a,2 b,2 old,1")
+            try daemon.stop()
+        }
+    }
+}

@@ -78,6 +78,7 @@ import Testing
         "POST /v1/uploads/{id}/bytes": .manager,
         "POST /v1/uploads/{id}/read": .manager,
         "POST /v1/uploads/{id}/confirm": .manager,
+        "POST /v1/uploads/{id}/undo": .manager,
 
         "GET /link": .administrator,
         "GET /people": .administrator,

@@ -52,7 +52,7 @@ private func usageError(_ arguments: String...) -> String {
         "run", "status", "top", "validate", "import", "replay", "cockpit", "query", "explain", "whatif", "fit", "dlq",
         "recount", "backtest", "suggest", "reload", "explore", "deliver", "receive", "campaigns", "report", "erase",
         "merge",
-        "resume", "backup", "restore", "edits", "topic",
+        "resume", "backup", "restore", "edits", "topic", "undo",
     ]
 
     @Test func everyCommandThatReadsTheConfigurationAcceptsBothSpellings() throws {

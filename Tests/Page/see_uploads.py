@@ -196,6 +196,31 @@ def own_upload_with_remembered_answers(place: Place) -> None:
         visit.quiet()
 
 
+def own_upload_is_taken_back(place: Place) -> None:
+    for language, final, done in ("en-US", "Messages that", "been taken"), ("zh-CN", "已发出的消息", "已撤回"):
+        with Visit(place, language, "light", 390) as visit:
+            page, offer = visit.page, {"id": "i1", "files": ["<u>.csv"], "running": False, "problem": None}
+            offer |= {"time": EARLIER["time"], "until": "2025-03-10T01:30:00Z"}
+            listed = {"limits": LIMITS, "current": None, "latest": [], "undo": offer}
+
+            def handle(route: Route, _: object, listed: Answer = listed) -> None:
+                if route.request.method == "POST":
+                    listed["undo"]["running"] = "/i1/undo" in route.request.url
+                route.fulfill(json=listed)
+
+            alter(visit, "session", lambda answer: answer.update(uploads=True, can_manage=True))
+            page.route(re.compile("/v1/uploads"), handle)
+            look(visit.open("upload"), "undo")
+            page.press(".upload .strip button", "Enter")
+            expect_text(visit, "dialog h2 + p", final)
+            expect(not offer["running"], "the undo began before its confirmation")
+            page.press("dialog .primary", "Enter")
+            page.wait_for_selector(".drop", state="detached")
+            listed["undo"] = None
+            page.wait_for_selector(".drop")
+            expect_text(visit, ".upload .strip", done)
+
+
 def own_upload_refusals(place: Place) -> None:
     """A dropped file that is too large, a format that rfmd cannot read, and a user who is no manager."""
     with Visit(place) as visit:

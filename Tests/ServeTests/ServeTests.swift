@@ -27,6 +27,7 @@ import Testing
     @Test func anonymousOrdersCountForThePersonWithTheirAddress() throws { try run("guests") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
+    @Test func aWrongFileIsTakenBackDespiteKills() throws { try run("wrong_files") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }
     @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
     @Test func aLeapOfTheClockWaitsForConfirmation() throws { try run("clock_leaps") }

@@ -41,3 +41,10 @@ def upload(site: Installation, name: str, new_orders: int | None = None) -> None
     call(site, f"{path}/confirm", b"{}", reading=preview["reading"])
     await_state(site, path, "sent")
     site.settle()
+
+
+def take_back(site: Installation) -> None:
+    site.report.begin("Take back the upload")
+    call(site, f"/{call(site, '')['undo']['id']}/undo", b"{}")
+    site.wait_for("the undo", lambda: call(site, "")["undo"] is None)
+    site.settle()

@@ -17,7 +17,7 @@ import state_checks
 import woo_vendors as vendors
 from audit import Audit
 from ledger import DAY, HOUR
-from upload import upload
+from upload import take_back, upload
 from woo_installation import WooInstallation
 from woo_ledger import HOLDOUT, PLAYBOOK, SILENT_DAYS, Buyer, Sale, WooLedger, at
 from woo_shop import ShuffledWebhooks, WooShop
@@ -330,6 +330,15 @@ class Story:
         # The second look at the win-backs finds any that came after the owed ones.
         self.audit.only(win_backs, *TOTALS, problem(None), delivery_checks.requests, win_backs)
 
+    def upload_wrong_file(self) -> None:
+        """The ledger never hears of the suppliers' invoices."""
+        day = vendors.stamp(self.site.now() - DAY)
+        rows = [f"INV-{number},supplier{number}@parts.example,{day}Z,{900 + number}.50\n" for number in range(5)]
+        (self.site.folder / "invoices.csv").write_text("Order ID,Email,Date,Total\n" + "".join(rows))
+        upload(self.site, "invoices.csv", new_orders=len(rows))
+        take_back(self.site)
+        self.audit.only(*TOTALS, problem(None), win_backs)
+
 
 def tell(site: WooInstallation, options: argparse.Namespace) -> None:
     story = Story(site, options)
@@ -340,4 +349,5 @@ def tell(site: WooInstallation, options: argparse.Namespace) -> None:
     story.lose_woocommerce()
     story.restore()
     story.repair()
+    story.upload_wrong_file()
     site.report.begin(f"The end: {len(story.ledger.buyers())} buyers, {len(story.ledger.mails)} win-backs")

@@ -221,6 +221,9 @@ static const rfmd_asset assets[] = {
     {"Page/upload-questions.js", (const unsigned char[]){
 #embed "../../Page/upload-questions.js"
     , 0}},
+    {"Page/upload-undo.js", (const unsigned char[]){
+#embed "../../Page/upload-undo.js"
+    , 0}},
     {"Page/why.js", (const unsigned char[]){
 #embed "../../Page/why.js"
     , 0}},

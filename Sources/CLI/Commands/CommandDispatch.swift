@@ -99,6 +99,7 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "edits": try EditsCommand.run(invocation)
     case "resume": try ResumeCommand.run(invocation)
     case "restore": try RestoreCommand.run(invocation)
+    case "undo": try UndoCommand.run(invocation)
     case "recount": try RecountCommand.run(invocation)
     case "erase": return try EraseCommand.run(invocation)
     case "merge": try MergeCommand.run(invocation)

@@ -45,9 +45,24 @@ extension OptionTable {
             Option("from", "earliest|latest|TIME", help: "where to resume reading the inputs"),
             Option(
                 "old-config", "FILE", help: "for a move, copy what followed the backup from this former installation"),
+            Option("without-imports", help: "take back the imports and uploads that followed the backup"),
             Option("exact", help: "restore the backup's customers, even if there are newer snapshots"),
             Option("snapshots", "DIR", help: "use the snapshots in this folder, such as those that were set aside"),
         ], operands: "[FILE|-]", operandCount: 0...1)
+
+    static let undo = CommandSpec(
+        "undo", "take back the latest import or upload", group: .operations,
+        details: """
+            For a week, this returns the orders, customers, contacts and tiers to what they would be without the \
+            latest file, and withdraws the actions that it has started. Live orders, erasures and all opt-outs stay. \
+            'rfmd serve' may keep running, and goes on accepting webhooks.
+
+            Without a data folder, use 'rfmd restore --without-imports' instead.
+            """,
+        options: [
+            config, yes,
+            Option("scheduled", help: "only carry out an undo that was requested; this is for 'rfmd serve'"),
+        ])
 
     static let recount = CommandSpec(
         "recount", "make the next start count all customers again from the inputs", group: .operations,

@@ -449,7 +449,7 @@ package enum OptionTable {
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
             ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
-        edits, backup, restore, recount, resume, erase, merge,
+        edits, backup, restore, undo, recount, resume, erase, merge,
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,
             details: """

@@ -40,6 +40,8 @@ package struct UploadStore: Sendable {
 
     package init(in folder: String) { path = "\(folder)/uploads.db" }
 
+    package init(file: String) { path = file }
+
     /// Returns the newest first.
     package func all() throws(DatabaseFailure) -> [UploadRecord] {
         if access(path, F_OK) != 0, errno == ENOENT { return [] }
@@ -129,6 +131,21 @@ package struct UploadStore: Sendable {
 
     /// An order's id may contain its customer's, so only a short hash is kept.
     private static func tag(_ id: String) -> Int64 { Int64(Int32(truncatingIfNeeded: Digest(of: Array(id.utf8)).low)) }
+
+    /// Forgets the uploads, their answers and the sales since a copy. Nil stands for a store that did not exist yet.
+    package func rewind(to copy: UploadStore?) throws(DatabaseFailure) {
+        if access(path, F_OK) != 0 { return }
+        var kept = try copy?.all() ?? []
+        let sales = try copy?.guestSales() ?? [:]
+        // An upload is recorded when it is confirmed, which is just before its copy is made.
+        if kept.first?.isSent == false { kept.removeFirst() }
+        let (database, ids) = (try open(), Set(kept.map(\.id)))
+        for record in try all() where !ids.contains(record.id) {
+            try database.run("DELETE FROM uploads WHERE id = ?", .text(record.id))
+        }
+        try database.execute("DELETE FROM guests")
+        try save(sales)
+    }
 
     /// The file is opened each time, so that a damaged one can be moved away without a restart.
     private func open() throws(DatabaseFailure) -> Database {

@@ -1,6 +1,7 @@
 // Names and rotates the backups in `backup.folder`, and knows when the last good one was made.
 import Backup
 import Codec
+import Disk
 import Glibc
 import Model
 import Settings
@@ -86,6 +87,14 @@ package struct BackupFolder: Sendable {
         if files.isEmpty { return }
         try ServiceFile.createFolder(snapshots)
         recountMarker.write()
+    }
+
+    /// Labels the backups that hold an undone import, so that neither a restore nor a rebuild chooses them.
+    package func retireBackups(holding undone: UndoneImport) {
+        for file in files where file.kind.isEmpty && undone.wasInForce(at: file.time) {
+            let stem = file.path.dropLast(BackupFormat.suffix.count)
+            _ = FileReplacement.rename(file.path, to: "\(stem)-undone\(BackupFormat.suffix)")
+        }
     }
 
     /// The newest complete backup.

@@ -23,6 +23,7 @@ package struct SnapshotFolders: Sendable {
     private let group: String
     /// Nil without erasure.
     private let maxAge: Int64?
+    private let undoPoint: UndoPoint
     /// Names the folder if no snapshot is readable.
     private static let createdAt = TrustedClock().now()
 
@@ -33,6 +34,7 @@ package struct SnapshotFolders: Sendable {
     package init(_ settings: Settings) {
         (path, group) = (settings.snapshots.folder.value, settings.kafka.group)
         maxAge = BackupFolder(settings).maxAge
+        undoPoint = UndoPoint(settings)
     }
 
     // MARK: Finding
@@ -153,7 +155,8 @@ package struct SnapshotFolders: Sendable {
 
     /// Deletes what has been aside for long enough, and returns the problems.
     package func deleteExpired(now: Int64) -> [String] {
-        aside.flatMap { folder in
+        undoPoint.discardIfExpired(now: now)
+        return aside.flatMap { folder in
             let files = (Files.names(inFolder: folder) ?? []).map { "\(folder)/\($0)" }
             let expired = files.filter { expiry(of: $0) ?? .max < now }
             defer { if !expired.isEmpty { rmdir(folder) } }

@@ -110,6 +110,9 @@ package struct ErasureSearch {
                 let backups = names(in: aside, .backup)?.filter { $0.contains(BackupFormat.suffix) } ?? []
                 places += backups.compactMap { searchBackup("\(aside)/\($0)") }
             }
+            let undo = UndoPoint(configuration.settings).folder
+            let copies = FileCalls.system.names(undo)?.filter { $0.contains(BackupFormat.suffix) } ?? []
+            places += copies.compactMap { searchBackup("\(undo)/\($0)") }
             add(places, otherwise: Place(kind: .snapshot, name: "\(places.count.counted("file")) in \(folder)"))
         } catch { report.places.append(Place(kind: .snapshot, name: folder, failure: error.text)) }
     }

@@ -26,14 +26,12 @@ extension LiveRestorePorts {
         deletion.reporter.result("Restoring. If this is interrupted, run the same command again.\n")
         try run(restore) {
             try finish(restore, files, isMove: isMove)
+            try removeUndoneImport(of: restore)
             if let former { try moveDeadLetters(from: former, restore) }
         }
     }
 
-    /// Supersedes the dead letters of the gap, and puts back the files of the cockpit and the sender.
-    private func finish(
-        _ restore: Restore, _ files: ServiceFileRestore, isMove: Bool
-    ) throws {
+    func supersedeDeadLetters(of restore: Restore) throws {
         let outputs = configuration.outputs
         var reread = restore.plan.offsets
         reread[outputs.requests] = restore.sameOffsets(outputs.requests)
@@ -42,6 +40,24 @@ extension LiveRestorePorts {
         }
         try deletion.supersedeDeadLetters(
             from: Dictionary(reread.flatMap { zip(try partitions(of: $0), $1) }) { $1 })
+    }
+
+    /// Takes an undone import out of the cockpit's stores and the nightly backups.
+    func removeUndoneImport(of restore: Restore) throws {
+        guard let undone = restore.undone else { return }
+        let problems = try ServiceFile.rewind(configuration.settings, to: restore.open(), over: undone.period)
+        for problem in problems { deletion.reporter.notice("rfmd: \(problem)\n") }
+        // The folder may be on a share that hangs. A restore refuses these backups in any case.
+        let folder = BackupFolder(configuration.settings)
+        _ = SystemThread.withTimeout("repair") { folder.retireBackups(holding: undone) }
+    }
+
+    /// Supersedes the dead letters of the gap, and puts back the files of the cockpit and the sender.
+    private func finish(
+        _ restore: Restore, _ files: ServiceFileRestore, isMove: Bool
+    ) throws {
+        let outputs = configuration.outputs
+        try supersedeDeadLetters(of: restore)
         let events = outputs.eventTopics(ladders: configuration.possibleLadders, using: configuration.optionalOutputs)
         let published = try (events + [outputs.deadLetters, outputs.alerts]).flatMap(partitions)
         let backup = restore.plan.backup

@@ -27,9 +27,12 @@ package final class LiveRestorePorts: RestoreCluster, RestorePorts {
     package var folder: String { configuration.settings.snapshots.folder.value }
     private var keptPath: String { deletion.keptPath(of: "restore") }
 
-    package init(_ configuration: Configuration, _ reporter: Reporter) throws(TransportFailure) {
+    package init(_ configuration: Configuration, _ reporter: Reporter, isSupervised: Bool = false)
+        throws(TransportFailure)
+    {
         let client = configuration.brokers(instance: "restore")
-        deletion = StateDeletion(configuration: configuration, client: client, reporter: reporter)
+        deletion = StateDeletion(
+            configuration: configuration, client: client, reporter: reporter, isSupervised: isSupervised)
         admin = try client.admin()
         id = try admin.clusterID()
         partitionReader = try client.reader(nil, endsAtLastStableOffset: true)

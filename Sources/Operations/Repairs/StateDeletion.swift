@@ -15,6 +15,8 @@ package struct StateDeletion {
     let configuration: Configuration
     package let client: any Brokers
     let reporter: Reporter
+    /// Whether `rfmd serve` may be running, because it keeps its daemon stopped for this command.
+    var isSupervised = false
 
     /// Fails while a daemon runs, because a group that has members cannot be deleted.
     func deleteConsumerGroups() throws(TransportFailure) {
@@ -31,7 +33,7 @@ package struct StateDeletion {
         var hasReportedWait = false
         let log = client as? LocalLog
         for group in [client, client.ofIntake] {
-            while try isInUse(group) || log?.isServed == true {
+            while try isInUse(group) || !isSupervised && log?.isServed == true {
                 if let log {
                     throw .fatal("rfmd is running on \(log.folder): stop it, and run this command again")
                 }
@@ -105,7 +107,8 @@ package struct StateDeletion {
     }
 
     /// Either command can end what the other began. A power cut can also leave temporary files with these prefixes.
-    /// The note goes too, so that `rfmd status` does not name the finished repair again.
+    /// The note goes too, so that `rfmd status` does not name the finished repair again. So does the backup from before
+    /// the latest import, because returning to it would also undo this repair.
     func deleteKeptFiles() {
         RefusalNote(configuration.settings).remove()
         let folder = configuration.settings.snapshots.folder.value
@@ -113,6 +116,7 @@ package struct StateDeletion {
         where ["recount", "restore"].map(keptPath).contains(where: path.hasPrefix) && !path.hasSuffix(".snapshot") {
             unlink(path)
         }
+        UndoPoint(configuration.settings).discard()
     }
 
     /// The snapshots may be the last copy of something, so they are never deleted at once.

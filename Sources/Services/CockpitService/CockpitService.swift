@@ -8,6 +8,7 @@ import Glibc
 import HTTPServer
 import History
 import Hosting
+import LocalLog
 import Model
 import Queries
 import Reporting
@@ -73,7 +74,10 @@ package final class CockpitService {
         let sender = SenderSocket(in: configuration.settings.deliver.folder.value)
         options.sendSample = sender.send
         options.cappedInboxes = sender.cappedInboxes
-        uploads = settings.uploads && stores.isWritable ? UploadCoordinator(configuration.settings, logger) : nil
+        let isServed = configuration.localLog()?.isServed == true
+        uploads =
+            settings.uploads && stores.isWritable
+            ? UploadCoordinator(configuration.settings, logger, isServed: isServed) : nil
         options.uploads = uploads
         options.guestSales = { [store = UploadStore(in: settings.folder.value)] in (try? store.guestSales()) ?? [:] }
         fitWatcher = configuration.rules.needsFit || editor != nil ? .started(fits, client, configuration.outputs) : nil

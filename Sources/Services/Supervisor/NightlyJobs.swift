@@ -46,6 +46,9 @@ final class NightlyJobs: Sendable {
         state.withLock { for job in Job.allCases { $0.notBefore[job] = time } }
     }
 
+    /// Repeats tonight's jobs, because the state from which they were made has been replaced.
+    func makeDue() { state.withLock { for job in Job.allCases { $0.succeededAt[job] = Int64.min } } }
+
     /// Starts a job if one is due. A backup does not need the daemon, and deletes expired ones.
     func poll(_ configuration: Configuration, isDaemonReady: Bool) {
         let settings = configuration.settings

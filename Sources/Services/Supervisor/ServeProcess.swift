@@ -37,6 +37,7 @@ package final class ServeProcess {
     private let (daemon, cockpit, sender, receiver): (HostedService, HostedService, HostedService, HostedService)
     private let services: HostedServices
     private let jobs: NightlyJobs
+    private let undo: UndoJob
     private let accepted: AcceptedConfiguration
     /// Only the first start of the daemon may accept a loss.
     private var allowsRebuild: Bool
@@ -63,6 +64,7 @@ package final class ServeProcess {
         services = HostedServices(daemon: daemon, cockpit: cockpit, sender: sender, receiver: receiver)
         accepted = AcceptedConfiguration(configuration, services, logger)
         jobs = NightlyJobs(logger)
+        undo = UndoJob(daemon, jobs, logger)
     }
 
     package func run() -> Int32 {
@@ -72,9 +74,10 @@ package final class ServeProcess {
         try? configuration.prepareDataFolder()
         var (nextReportAt, nextTrimAt): (Int64, Int64) = (0, 0)
         repeat {
-            accepted.poll()
+            if undo.isRunning || !accepted.isReloading { undo.poll(configuration) }
+            if !undo.isRunning { accepted.poll() }
             startDueServices()
-            if !hasStarted && isStartOver { finishStart() }
+            if !hasStarted && !undo.isRunning && isStartOver { finishStart() }
             if TrustedClock.monotonic() < nextReportAt { continue }
             nextReportAt = TrustedClock.monotonic() + 1_000
             report()
@@ -82,7 +85,7 @@ package final class ServeProcess {
             if TrustedClock.monotonic() < nextTrimAt || configuration.settings.keepsFreedMemory { continue }
             nextTrimAt = TrustedClock.monotonic() + 10_000
             ProcessSetup.returnFreedMemory()
-        } while !host.wait(milliseconds: hasStarted && !accepted.isReloading ? 1_000 : 20)
+        } while !host.wait(milliseconds: hasStarted && !accepted.isReloading && !undo.isRunning ? 1_000 : 20)
         return stop()
     }
 
@@ -109,7 +112,7 @@ package final class ServeProcess {
     }
 
     private func startDaemonIfDue() {
-        guard daemon.isDueToStart else { return standInForDaemon() }
+        guard daemon.isDueToStart, !undo.isRunning else { return standInForDaemon() }
         standIn = nil
         let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
         startIfDue(daemon) { [hooks, daemon, services] configuration, host in
@@ -205,6 +208,7 @@ package final class ServeProcess {
         host.notifier.stopping()
         host.onReload = { $0.respond("rfmd is stopping") }
         jobs.stop()
+        undo.stop()
         let wasDaemonRunning = daemon.isRunning
         for group in [[daemon, cockpit, sender], [receiver]] {
             for service in group { service.requestStop() }

@@ -186,4 +186,6 @@ package enum LogCode: String, Sendable, CaseIterable {
     case uploadConfirmed = "upload_confirmed"
     case uploadEnded = "upload_ended"
     case uploadNotRecorded = "upload_not_recorded"
+    case importUndone = "import_undone"
+    case undoFailed = "undo_failed"
 }

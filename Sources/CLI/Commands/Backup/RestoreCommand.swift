@@ -38,6 +38,7 @@ enum RestoreCommand {
         ports.createsInputs = options.movesInputs
         options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
+        options.undoesImports = invocation.flags.contains("without-imports")
         let source = try RestoreSource(configuration, .terminal, options, snapshots: snapshots)
         var files = try ServiceFileRestore(configuration, cluster: ports.id)
         let restore = try adding("Nothing was changed.") {
@@ -116,8 +117,9 @@ enum RestoreCommand {
 
 extension RestoreSource.Snapshots {
     init(_ invocation: Invocation) throws {
-        let (folder, isExact) = (invocation.value("snapshots"), invocation.flags.contains("exact"))
-        if isExact && folder != nil { throw invocation.usageError("--exact and --snapshots exclude each other") }
-        self = isExact ? .ignored : folder.map(Self.inFolder) ?? .newest
+        let folder = invocation.value("snapshots")
+        let exact = ["exact", "without-imports"].first { invocation.flags.contains($0) }
+        if let exact, folder != nil { throw invocation.usageError("--\(exact) and --snapshots exclude each other") }
+        self = exact != nil ? .ignored : folder.map(Self.inFolder) ?? .newest
     }
 }

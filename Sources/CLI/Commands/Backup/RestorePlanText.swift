@@ -1,6 +1,7 @@
 // The plan that `rfmd restore` prints before it changes anything: what it does, what will or may be missing, what may
 // be sent again, and who has no access afterwards.
 import Backup
+import Codec
 import Config
 import Delivery
 import Folders
@@ -63,6 +64,13 @@ struct RestorePlanText {
         steps += plan.createdInputs.map { "Create the input '\($0)'." } + source.steps
         if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
+        }
+        if let undone = restore.undone {
+            let since = CivilTime.text(undone.timestamps.lowerBound)
+            steps.append(
+                undone.offsets.isEmpty
+                    ? "Take back NO import, because none has followed this backup."
+                    : "TAKE BACK all imports from \(since) on. \(ImportUndo.whatStays)")
         }
         if plan.pausesActions {
             steps.append(

@@ -129,6 +129,8 @@ enum ImportCommand {
                     try comparison ?? ImportComparison(importer, configuration, destination.live, options)
                 }
             }
+            let undoLock = sends ? try imported.prepareUndo(configuration, report: report) : nil
+            defer { withExtendedLifetime(undoLock) {} }
             if sends { sent = try sender.send(importer, to: destination, report: report) }
             isFitMissing = sends && !invocation.printsImportAsJSON && sender.isFitMissing
             let sendsSilentOrders = sends && !invocation.operands.isEmpty && !invocation.flags.contains("announce")

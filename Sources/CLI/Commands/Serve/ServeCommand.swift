@@ -133,6 +133,8 @@ enum ServeCommand {
                 configuration.settings.cockpit.uploads
                 ? try? ImportComparison(files.importer, configuration, destination.live, options) : nil
             try files.requireEarlierColumns(configuration.settings) { comparison }
+            let undoLock = try files.prepareUndo(configuration, report: printOut)
+            defer { withExtendedLifetime(undoLock) {} }
             _ = try sender.send(files.importer, to: destination, report: printOut)
             if let comparison { logAsUpload(files, comparison, configuration.settings) }
             return files

@@ -226,6 +226,9 @@ extension Route {
         Route(.post, "/v1/uploads/{id}/confirm", parameters: ["reading"], role: .manager) {
             call throws(Problem) in try call.uploads().confirm()
         },
+        Route(.post, "/v1/uploads/{id}/undo", parameters: [], role: .manager) {
+            call throws(Problem) in try call.uploads().undo()
+        },
         Route(.get, "/v1/uploads/{id}", parameters: [], role: .manager) {
             call throws(Problem) in try call.uploads().get()
         },

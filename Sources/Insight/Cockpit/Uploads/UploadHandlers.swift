@@ -23,7 +23,7 @@ struct UploadHandlers {
     private static let listedRecords = 20
 
     func list() -> HTTPResponse {
-        let (current, records) = (service.current, service.records)
+        let (undoable, current, records) = (service.undoable, service.current, service.records)
         return call.cockpit.json { json in
             json.object("limits") {
                 json.number("bytes", Int64(Limits.uploadBytes))
@@ -32,6 +32,7 @@ struct UploadHandlers {
                 json.number("piece_bytes", Int64(HTTPServer.maxBodyBytes))
             }
             if let current { json.object("current") { current.write(to: json) } } else { json.string("current", nil) }
+            if let undoable { json.object("undo") { undoable.write(to: json) } } else { json.string("undo", nil) }
             json.objects("latest", records.prefix(Self.listedRecords)) { record in
                 let isSending = record.id == current?.id && current?.state == .sending
                 let state: Upload.State = record.isSent ? .sent : isSending ? .sending : .failed
@@ -105,16 +106,23 @@ struct UploadHandlers {
         try respond { () throws(UploadFailure) in try service.cancel(call.id) }
     }
 
+    func undo() throws(Problem) -> HTTPResponse {
+        do { try service.undo(call.id, author: call.principal.name) } catch { throw problem(error) }
+        return list()
+    }
+
     private func respond(_ action: () throws(UploadFailure) -> Upload) throws(Problem) -> HTTPResponse {
-        do { return call.cockpit.json(try action().write) } catch {
-            let statuses: [UploadFailure.Code: UInt32] = [
-                .unknownUpload: 404, .tooLarge: 413, .tooManyFiles: 422, .diskFull: 507,
-            ]
-            let code = error.code
-            throw Problem(
-                statuses[code] ?? 409, "the upload cannot proceed", error.detail,
-                extraMembers: { $0.string("code", code.rawValue) })
-        }
+        do { return call.cockpit.json(try action().write) } catch { throw problem(error) }
+    }
+
+    private func problem(_ error: UploadFailure) -> Problem {
+        let statuses: [UploadFailure.Code: UInt32] = [
+            .unknownUpload: 404, .tooLarge: 413, .tooManyFiles: 422, .diskFull: 507,
+        ]
+        let code = error.code
+        return Problem(
+            statuses[code] ?? 409, "the upload cannot proceed", error.detail,
+            extraMembers: { $0.string("code", code.rawValue) })
     }
 
     private func number(_ name: String) throws(Problem) -> Int {
@@ -134,6 +142,17 @@ struct UploadHandlers {
             throw Problem(400, "invalid request", "expected a body such as \(example)")
         }
         return elements.compactMap(\.self)
+    }
+}
+
+extension UndoableImport {
+    fileprivate func write(to json: JSONWriter) {
+        json.string("id", id)
+        json.strings("files", files)
+        json.timestamp("time", time)
+        json.timestamp("until", until)
+        json.bool("running", isRunning)
+        json.string("problem", problem)
     }
 }
 

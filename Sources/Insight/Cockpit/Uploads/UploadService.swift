@@ -6,6 +6,7 @@ package protocol UploadService: Sendable {
     var current: Upload? { get }
     /// The confirmed uploads, newest first.
     var records: [UploadRecord] { get }
+    var undoable: UndoableImport? { get }
 
     func create(_ files: [Upload.File], author: String?) throws(UploadFailure) -> Upload
     func write(_ bytes: [UInt8], to id: String, file: Int, at offset: Int) throws(UploadFailure) -> Upload
@@ -14,6 +15,23 @@ package protocol UploadService: Sendable {
     /// Starts sending the orders, unless that has already happened.
     func confirm(_ id: String, reading: Int, author: String?) throws(UploadFailure) -> Upload
     func cancel(_ id: String) throws(UploadFailure) -> Upload
+    /// Starts taking back the `undoable` import with this id.
+    func undo(_ id: String, author: String?) throws(UploadFailure)
+}
+
+/// The latest import or upload, while it can be taken back. The times are in ms.
+package struct UndoableImport: Sendable {
+    package let id: String
+    package let files: [String]
+    package let time: Int64
+    package let until: Int64
+    package var isRunning = false
+    /// Why the last attempt has changed nothing.
+    package var problem: String?
+
+    package init(id: String, files: [String], time: Int64, until: Int64) {
+        (self.id, self.files, self.time, self.until) = (id, files, time, until)
+    }
 }
 
 package struct Upload: Sendable {

@@ -25,6 +25,7 @@ package final class HistoryQueries: Sendable {
         var lastDueAt: Int64 = .min / 2
         /// Whether the last attempt saved everything.
         var isSaved = false
+        var importUndoneAt: Int64?
         var ordersKnownUntil: Int64?
     }
     private let state = Mutex(State())
@@ -92,6 +93,8 @@ package final class HistoryQueries: Sendable {
         else {
             return
         }
+        let undoneAt = try? store.metadataValue(HistoryStore.undoneAtKey)
+        if state.withLock({ exchange(&$0.importUndoneAt, with: undoneAt) }) != undoneAt { pastDidChange() }
         let hour = TrustedClock.systemClocks().real / 3_600_000
         // Refunds can change days far in the past. Rewriting those days once an hour is enough.
         let rewritesAllDays = state.withLock { state in

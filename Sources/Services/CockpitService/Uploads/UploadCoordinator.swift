@@ -1,5 +1,6 @@
 // Takes a shop's one open upload from its first byte to its deletion, and logs who has sent it (docs/uploads.md).
 import Cockpit
+import Folders
 import History
 import Model
 import Settings
@@ -30,6 +31,8 @@ final class UploadCoordinator: UploadService {
     private let job = Mutex<Job?>(nil)
     private let folder: UploadFolder
     private let store: UploadStore
+    /// Nil unless `rfmd serve` runs this cockpit, because nobody else would carry out a request.
+    private let undoPoint: UndoPoint?
     private let configPath: String
     /// The configuration that the cockpit has accepted last.
     let accepted: Mutex<ConfigurationFiles>
@@ -40,9 +43,11 @@ final class UploadCoordinator: UploadService {
     /// What an order adds to the data folder at most, in bytes (docs/development/performance.md).
     private static let bytesPerOrder = 2_048
     private static let stoppedAdvice = "the import was ended, perhaps for its memory or time: rfmd's log has the reason"
+    private static let uploadOpen = UploadFailure(.uploadOpen, "another upload is open: confirm or cancel it first")
     private static let repeatAdvice = "the sending broke off. Upload the same files again: no order is counted twice"
 
-    init(_ settings: Settings, _ logger: Logger) {
+    init(_ settings: Settings, _ logger: Logger, isServed: Bool = false) {
+        undoPoint = isServed ? UndoPoint(settings) : nil
         (folder, store) = (UploadFolder(settings.cockpit), UploadStore(in: settings.cockpit.folder.value))
         (configPath, dataPath, self.logger) = (settings.file, settings.data?.value, logger)
         accepted = Mutex(settings.files)
@@ -52,6 +57,18 @@ final class UploadCoordinator: UploadService {
 
     var current: Upload? { job.withLock { $0?.upload } }
     var records: [UploadRecord] { withStore { () throws(DatabaseFailure) in try store.all() } ?? [] }
+    var undoable: UndoableImport? { undoPoint?.latest }
+
+    func undo(_ id: String, author: String?) throws(UploadFailure) {
+        guard let undoPoint else { throw UploadFailure(.stale, UndoPoint.absence) }
+        try job.withLock { job throws(UploadFailure) in
+            if job?.upload.state.isFinal == false { throw Self.uploadOpen }
+            do throws(TextFailure) { try undoPoint.requestUndo(of: id, by: author ?? Logger.namelessPerson) } catch {
+                throw UploadFailure(.stale, error.text)
+            }
+            job = nil
+        }
+    }
 
     func create(_ given: [Upload.File], author: String?) throws(UploadFailure) -> Upload {
         var files: [Upload.File] = []
@@ -61,9 +78,8 @@ final class UploadCoordinator: UploadService {
         }
         let upload = Upload(id: "\(Digest.random())", author: author, time: TrustedClock().now(), files: files)
         try job.withLock { job throws(UploadFailure) in
-            if job?.upload.state.isFinal == false {
-                throw UploadFailure(.uploadOpen, "another upload is open: confirm or cancel it first")
-            }
+            if job?.upload.state.isFinal == false { throw Self.uploadOpen }
+            if undoPoint?.requester != nil { throw UploadFailure(.stale, "the latest import is being taken back") }
             do throws(UploadFailure) { try folder.create(upload.files) } catch {
                 folder.delete()
                 throw error

@@ -1,0 +1,53 @@
+// `rfmd undo` takes back the latest import. A running `rfmd serve` does the work, and otherwise the command itself.
+import Cockpit
+import Config
+import Disk
+import Folders
+import Glibc
+import ImportSending
+import LocalLog
+import Model
+import Options
+import Repairs
+import Settings
+import TextIO
+import Worker
+
+enum UndoCommand {
+    static func run(_ invocation: Invocation) throws {
+        let configuration = try invocation.configuration()
+        guard let log = configuration.localLog(), configuration.settings.routesCustomers else {
+            throw invocation.failure(
+                "this needs a data folder, and 'identity' or 'erasure'. On Kafka, use 'rfmd restore --without-imports'")
+        }
+        let (undo, point) = (ImportUndo(configuration), UndoPoint(configuration.settings))
+        if invocation.flags.contains("scheduled") { return try undo.run(.terminal) }
+        guard let latest = point.latest else { throw invocation.failure(UndoPoint.absence) }
+        let files = latest.files.joined(separator: ", ")
+        printOut("The latest import is \(files), from \(CivilTime.text(latest.time)).\n\(ImportUndo.whatStays)\n")
+        try invocation.confirm("Take it back?")
+        try point.requestUndo(of: latest.id, by: "rfmd undo")
+        if log.isServed {
+            printError("Waiting for the running rfmd. If this takes long, look for undo_failed in its log.\n")
+        }
+        while log.isServed && point.requester != nil { usleep(100_000) }
+        do { try undo.run(.terminal) } catch {
+            undo.giveUp(because: failureText(error))
+            throw error
+        }
+        if let left = point.latest, left.time == latest.time {
+            throw invocation.failure("nothing was changed: \(left.problem ?? "rfmd's log has the reason")")
+        }
+        printOut("The import is taken back. rfmd corrects its subscribers once it has caught up.\n")
+        if !log.isServed { invocation.startStep(configuration.settings).show() }
+    }
+}
+
+extension ImportedFiles {
+    /// Keep the result until the files are sent.
+    func prepareUndo(_ configuration: Configuration, report: (String) -> Void) throws -> FileLock? {
+        let paths = try invocation.operands.flatMap { try DiskFile.paths(at: $0).tables } + invocation.customerFiles
+        return try ImportUndo(configuration).prepare(
+            forFiles: paths, options: ImportAnswers.remembered(from: self), .terminal, report: report)
+    }
+}

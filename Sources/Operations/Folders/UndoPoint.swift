@@ -1,0 +1,103 @@
+// The folder that holds the backup from before the latest import, and through which the cockpit and `rfmd undo` ask
+// `rfmd serve` to return to it (docs/development/formats/backup.md).
+import Backup
+import Cockpit
+import Disk
+import Glibc
+import Model
+import Settings
+import TextIO
+import Threads
+
+package struct UndoPoint: Sendable {
+    package let folder: String
+    private let parent: String
+    /// In ms. With erasure, the records that an undo reads again are kept for only half of its deadline.
+    private let lifetime: Int64
+
+    package static let absence = """
+        there is no import to take back: only the latest one can be, for a week at most, and not after a restore or a \
+        recount
+        """
+
+    package init(_ settings: Settings) {
+        parent = settings.snapshots.folder.value
+        folder = "\(parent)/undo"
+        let (week, retention) = (7 * CivilTime.millisecondsPerDay, (settings.erasure?.within ?? .max) / 2)
+        lifetime = min(week, retention, BackupFolder(settings).maxAge ?? .max)
+    }
+
+    package var backup: String { "\(folder)/before\(BackupFormat.suffix)" }
+    private var note: NoteFile { NoteFile("\(folder)/import") }
+    private var request: NoteFile { NoteFile("\(folder)/request") }
+    private var failure: NoteFile { NoteFile("\(folder)/failure") }
+
+    /// Who has asked for the undo, until it has ended.
+    package var requester: String? { request.text }
+
+    /// The import that can be taken back, or is being taken back.
+    package var latest: UndoableImport? {
+        guard let noted, access(backup, F_OK) == 0 else { return nil }
+        return noted.isRunning || TrustedClock().now() < noted.until ? noted : nil
+    }
+
+    private var noted: UndoableImport? {
+        let lines = (note.text ?? "").split(separator: "\n").map(String.init)
+        guard lines.count >= 2, let time = Int64(lines[1]) else { return nil }
+        var found = UndoableImport(id: lines[0], files: Array(lines[2...]), time: time, until: time &+ lifetime)
+        (found.isRunning, found.problem) = (requester != nil, failure.text)
+        return found
+    }
+
+    /// An import holds this lock while it sends, and an undo while it restores.
+    package func lock(waits: Bool) throws(TextFailure) -> FileLock {
+        try ServiceFile.createFolder(parent)
+        if mkdir(folder, 0o700) == 0 {
+            FileOwner.handOver(folder, in: parent)
+            _ = FileReplacement.syncFolder(parent)
+        }
+        defer { FileOwner.handOver("\(folder)/lock", in: parent) }
+        while true {
+            do throws(FileLock.Failure) { return try FileLock("\(folder)/lock") } catch {
+                if case .cannotOpen(let reason) = error { throw TextFailure(text: "cannot use \(folder): \(reason)") }
+                if !waits { throw TextFailure(text: "an import is being sent: wait for its end") }
+            }
+        }
+    }
+
+    /// Describes the import whose backup is written next. Even an unfinished backup then expires.
+    package func begin(id: String, files: [String]) throws(TextFailure) {
+        discard()
+        try write(([id, String(TrustedClock().now())] + files).joined(separator: "\n"), to: note)
+    }
+
+    package func requestUndo(of id: String, by person: String) throws(TextFailure) {
+        if requester != nil && noted?.id == id { return }
+        let held = try lock(waits: false)
+        defer { withExtendedLifetime(held) {} }
+        guard latest?.id == id else { throw TextFailure(text: Self.absence) }
+        failure.remove()
+        try write(person, to: request)
+    }
+
+    package func refuse(_ reason: String) {
+        failure.write(reason)
+        request.remove()
+    }
+
+    /// The backup goes first, so that a kill leaves neither one that never expires, nor one that seems unused.
+    package func discard() {
+        guard let names = Files.names(inFolder: folder) else { return }
+        for name in names where name.contains(BackupFormat.suffix) { unlink("\(folder)/\(name)") }
+        for file in [note, failure, request] { file.remove() }
+        _ = FileReplacement.syncFolder(folder)
+    }
+
+    func discardIfExpired(now: Int64) { if let noted, !noted.isRunning, now >= noted.until { discard() } }
+
+    private func write(_ text: String, to file: NoteFile) throws(TextFailure) {
+        file.write(text)
+        FileOwner.handOver(file.path, in: parent)
+        if file.text == nil { throw TextFailure(text: "cannot write to \(folder): check its disk") }
+    }
+}

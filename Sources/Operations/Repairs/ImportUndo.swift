@@ -1,0 +1,103 @@
+// Makes a backup before each import into the embedded log, and restores it without that import (decision 0097).
+import Backup
+import Cockpit
+import Codec
+import Config
+import Disk
+import Folders
+import Glibc
+import LocalLog
+import Model
+import Settings
+import SnapshotStore
+import TextIO
+import Threads
+import Topics
+import Worker
+
+package struct ImportUndo {
+    private let configuration: Configuration
+    private let point: UndoPoint
+
+    package static let whatStays =
+        "Messages that were sent cannot be taken back. Live orders, erasures and all opt-outs stay."
+    /// How long an import waits for a daemon that is catching up, as it is just after an undo.
+    private static let catchUpMilliseconds: Int64 = 120_000
+
+    package init(_ configuration: Configuration) {
+        (self.configuration, point) = (configuration, UndoPoint(configuration.settings))
+    }
+
+    /// Call this before an import's first write, and keep the result until its last. An import that is repeated, as
+    /// after it has broken off, keeps the backup from before its first attempt.
+    package func prepare(forFiles paths: [String], options: [String], _ reporter: Reporter, report: (String) -> Void)
+        throws(TextFailure) -> FileLock?
+    {
+        guard let log = configuration.localLog(), configuration.settings.routesCustomers else { return nil }
+        let lock = try point.lock(waits: true)
+        if point.requester != nil {
+            throw TextFailure(text: "nothing was sent: the latest import is being taken back. Try again afterwards")
+        }
+        let id = ((try? Self.digest(of: paths, options)) ?? .random()).description
+        if point.latest?.id == id { return lock }
+        do {
+            try point.begin(id: id, files: paths.map { String($0.split(separator: "/").last ?? "") })
+            try saveBackup(of: log, reporter)
+            FileOwner.handOver(point.backup, in: point.folder)
+            if LocalLog.isDiskFull(at: log.folder) { throw TextFailure(text: "the disk has no room for a backup") }
+        } catch {
+            point.discard()
+            report("Warning: this import cannot be taken back: \(failureText(error))\n")
+        }
+        return lock
+    }
+
+    /// Returns nil if a file cannot be read a second time.
+    private static func digest(of paths: [String], _ options: [String]) throws -> Digest? {
+        if paths.contains(where: StreamFile.isStream) { return nil }
+        var sum = Digest(of: Array(options.joined(separator: "\n").utf8))
+        for path in paths { try StreamFile.copy(path) { sum = Digest(of: $0, seed: sum.low) } }
+        return sum
+    }
+
+    private func saveBackup(of log: LocalLog, _ reporter: Reporter) throws {
+        let deadline = TrustedClock.monotonic() + Self.catchUpMilliseconds
+        while true {
+            do {
+                _ = try BackupSaving(reporter).writeFromKafka(point.backup, configuration, isLenient: false)
+                return
+            } catch {
+                let isCatchingUp = failureText(error).contains(BackupCut.catchUpOmission) && !log.isStopped
+                guard isCatchingUp, TrustedClock.monotonic() < deadline else { throw error }
+                usleep(500_000)
+            }
+        }
+    }
+
+    /// Carries out the undo that was requested, if any. The daemon must be stopped, but the other services may run.
+    /// If this is interrupted, it can be run again.
+    package func run(_ reporter: Reporter) throws {
+        let lock = try point.lock(waits: true)
+        defer { withExtendedLifetime(lock) {} }
+        if point.requester == nil { return }
+        if point.latest == nil { return point.discard() }
+        let ports = try LiveRestorePorts(configuration, reporter, isSupervised: true)
+        var options = ports.options
+        (options.undoesImports, options.acceptsLoss) = (true, try hasBegun())
+        let restore = try Restore(options, ports, open: BackupReader.opener(point.backup))
+        try ports.checkTopics(restore.plan)
+        try ports.run(restore) {
+            try ports.supersedeDeadLetters(of: restore)
+            try ports.removeUndoneImport(of: restore)
+        }
+    }
+
+    /// Call this after `run` has failed. It drops the request, unless the undo has changed the shop and must be finished.
+    package func giveUp(because reason: String) { if (try? hasBegun()) == false { point.refuse(reason) } }
+
+    private func hasBegun() throws -> Bool {
+        let published = try VersionsTopic.read(configuration)
+        guard let time = point.latest?.time else { return true }
+        return published.isRestoring || published.undoneImports.contains { $0.period.lowerBound >= time }
+    }
+}
