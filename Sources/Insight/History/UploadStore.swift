@@ -132,19 +132,20 @@ package struct UploadStore: Sendable {
     /// An order's id may contain its customer's, so only a short hash is kept.
     private static func tag(_ id: String) -> Int64 { Int64(Int32(truncatingIfNeeded: Digest(of: Array(id.utf8)).low)) }
 
-    /// Forgets the uploads, their answers and the sales since a copy. Nil stands for a store that did not exist yet.
+    /// Forgets all that was stored since a copy. Nil stands for a store that did not exist yet.
     package func rewind(to copy: UploadStore?) throws(DatabaseFailure) {
-        if access(path, F_OK) != 0 { return }
-        var kept = try copy?.all() ?? []
-        let sales = try copy?.guestSales() ?? [:]
-        // An upload is recorded when it is confirmed, which is just before its copy is made.
-        if kept.first?.isSent == false { kept.removeFirst() }
-        let (database, ids) = (try open(), Set(kept.map(\.id)))
-        for record in try all() where !ids.contains(record.id) {
-            try database.run("DELETE FROM uploads WHERE id = ?", .text(record.id))
+        let database = try open()
+        // Opening a copy adds the tables that an earlier release did not have.
+        try copy?.open().close()
+        if let copy { try database.run("ATTACH ? AS earlier", .text(copy.path)) }
+        try database.transaction { () throws(DatabaseFailure) in
+            for table in ["guests", "orders", "uploads"] {
+                try database.execute("DELETE FROM \(table)")
+                if copy != nil { try database.execute("INSERT INTO \(table) SELECT * FROM earlier.\(table)") }
+            }
+            // An upload is recorded when it is confirmed, which is just before its copy is made.
+            try database.execute("DELETE FROM uploads WHERE NOT sent AND rowid = (SELECT max(rowid) FROM uploads)")
         }
-        try database.execute("DELETE FROM guests")
-        try save(sales)
     }
 
     /// The file is opened each time, so that a damaged one can be moved away without a restart.
