@@ -3,8 +3,10 @@
 import contextlib
 import itertools
 import json
+import socket
 import sqlite3
 import time
+from collections.abc import Iterable
 
 import between_files
 import first_fit
@@ -176,6 +178,59 @@ def test_actions_are_withdrawn_and_never_repeated(shop: Shop) -> None:
             undo(shop)
     shop.wait_for("the skip", lambda: any(each["data"].get("reason") == "again" for each in till.events()))
     expect(actions(), [("ben", "due"), ("ben", "withdrawn")])
+
+
+def correct_a_file(shop: Shop, is_reached: bool) -> None:
+    """Both files show that Ben is overdue. He gets one win-back, whether or not the first one could be sent."""
+    till = between_files.open_shop(shop, between_files.FIRST)
+    playbook = shop.settings["playbooks"][0] | {"to": "crm"}
+    shop.configure(cockpit=shop.settings["cockpit"] | {"editing": True}, playbooks=[playbook])
+
+    def due(events: Iterable[dict]) -> list[str]:
+        return [each["subject"] for each in events if each["type"] == "rfm.action.due.v1"]
+
+    def is_drained(count: int) -> bool:
+        with contextlib.closing(sqlite3.connect(next(shop.data.rglob("crm.db")))) as queue:
+            return queue.execute("SELECT sum(count + skipped_again) FROM delivered").fetchone() == (count,)
+
+    def send_file(day: int, url: str, actions: int) -> None:
+        shop.configure(destinations=[shop.destination("crm", shop.crm, url=url)])
+        till.go_to(END + day * DAY - HOUR)
+        till.go_to(END + day * DAY)
+        till.send(between_files.export(till, between_files.SECOND, today=day))
+        till.go_to(END + day * DAY + 2 * HOUR)
+        shop.wait_for("the win-back", lambda: due(till.events()) == ["ben"] * actions)
+
+    shop.timeout += 120  # The sender holds a late action for a minute.
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        send_file(8, shop.crm.url if is_reached else f"http://127.0.0.1:{closed.getsockname()[1]}/", actions=1)
+        shop.fast_forward("the first attempt", lambda: is_drained(int(is_reached)))
+        undo(shop)
+        send_file(9, shop.crm.url, actions=2)
+    shop.fast_forward("the second attempt", lambda: is_drained(1 + is_reached))
+    expect(due(map(json.loads, shop.crm.bodies)), ["ben"])
+
+
+def test_the_right_file_sends_the_action_that_never_left(shop: Shop) -> None:
+    correct_a_file(shop, is_reached=False)
+
+
+def test_the_right_file_does_not_repeat_the_action_that_was_sent(shop: Shop) -> None:
+    correct_a_file(shop, is_reached=True)
+
+
+def test_a_wait_that_the_file_ended_goes_on(shop: Shop) -> None:
+    """The wrong file lifts Ann off the rung for which she is about to be thanked."""
+    trigger = {"ladder": "tier", "to": "second"}
+    till = Till(shop, playbooks=[{"name": "thanks", "trigger": trigger, "holdout": "0%", "wait": "3h"}])
+    for hour in range(3):
+        till.go_to(now := START + hour * HOUR)
+        till.send(till.export([(f"o{hour}", "ann", now - 60, 10, "paid")], now, announces=True))
+    shop.wait_for("the skip", lambda: any(each["data"].get("reason") == "ended" for each in till.events()))
+    undo(shop)
+    till.go_to(START + 8 * HOUR)
+    shop.wait_for("the action", lambda: till.records("rfm.actions") == 1)
 
 
 def test_an_action_is_withdrawn_although_its_trigger_stands(shop: Shop) -> None:

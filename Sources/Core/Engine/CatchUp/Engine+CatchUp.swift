@@ -14,11 +14,9 @@ extension Engine {
 
     /// Begins to catch up. `isComplete` is false if `addAnnouncements` will not get all of the gap's events.
     package func beginCatchUp(
-        restoredAt: Int64, isComplete: Bool, undoesImports: Bool = false,
-        isErased: (UnsafeRawBufferPointer) -> Bool = { _ in false }
+        restoredAt: Int64, isComplete: Bool, isErased: (UnsafeRawBufferPointer) -> Bool = { _ in false }
     ) {
         let next = CatchUp(restoredAt: restoredAt, isComplete: isComplete)
-        next.undoesImports = undoesImports
         passImportWait(to: next, except: isErased)
         catchUp = next
         for playbook in rules.playbooks { catchUp?.playbookStarts[rules.triggerKey(of: playbook)] = .min }
@@ -174,7 +172,14 @@ extension Engine {
             guard let result = known.result(ofWait: wait.playbook, since: wait.since).map({ known[$0] }),
                 result.decidedAt <= now, (result.kind, result.value) != (.trialSkipped, PlaybookReason.merged.rawValue)
             else { continue }
-            if catchUp.undoesImports && awaitsFile(wait, ordinal, at: result.decidedAt) { continue }
+            if catchUp.undoesImports {
+                if mayStemFromImport(result, of: wait, ordinal) { continue }
+                // This action stays, and may still be waiting in the sender, so its entry must go on counting.
+                if result.kind == .trialEntered, released.contain(.init(playbook: result.name, time: result.decidedAt))
+                {
+                    state.inheritedUntil = max(state.inheritedUntil ?? .min, result.decidedAt)
+                }
+            }
             state.steps.removeAll { $0 == wait }
             adopt(after: wait) { item in
                 // An entry is listed twice if both its trial and its action were read.

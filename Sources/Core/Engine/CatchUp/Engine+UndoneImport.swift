@@ -3,15 +3,24 @@ import Model
 import Rules
 
 extension Engine {
-    /// Returns true if only the next file could have ended the wait at that time.
-    func awaitsFile(_ wait: PlaybookState.Step, _ ordinal: Int, at time: Int64) -> Bool {
-        guard imports.standsStill, let playbook = rules.playbooks.first(where: { $0.source.name == wait.playbook })
-        else { return false }
-        return awaitsMissingOrders(wait, playbook, ordinal, at: time)
+    /// Call this right after `beginCatchUp`. `period` runs from the backup to the undo.
+    package func undoImports(in period: ClosedRange<Int64>) {
+        catchUp?.undoesImports = true
+        released.release(period, under: rules)
     }
 
-    /// Withdraws the published actions to which the second reading has not led. Their entries stay, so that no message
-    /// is repeated. A catch-up never triggers a one-off campaign, so it cannot judge those.
+    /// Returns true if the published end of a wait is not to be adopted. The second reading finds a true order or the
+    /// true end of a trigger by itself, and only the next file can end a wait that rests on silence.
+    func mayStemFromImport(_ result: Announcement, of wait: PlaybookState.Step, _ ordinal: Int) -> Bool {
+        let reasons = [PlaybookReason.ordered.rawValue, PlaybookReason.ended.rawValue]
+        if result.kind == .trialSkipped && reasons.contains(result.value) { return true }
+        guard imports.standsStill, let playbook = rules.playbooks.first(where: { $0.source.name == wait.playbook })
+        else { return false }
+        return awaitsMissingOrders(wait, playbook, ordinal, at: result.decidedAt)
+    }
+
+    /// Withdraws the published actions to which the second reading has not led. A catch-up never triggers a one-off
+    /// campaign, so it cannot judge those.
     func withdrawImportedActions(_ ordinal: Int, _ key: Digest, _ state: CatchUp) {
         adoptTrials(ordinal, includesUnmatched: false)
         let entries = state[key].filter { entry in
@@ -21,10 +30,14 @@ extension Engine {
         if entries.isEmpty { return }
         adoptTrials(ordinal)
         func isImported(_ step: PlaybookState.Step) -> Bool {
-            entries.contains { $0.name == step.playbook && $0.decidedAt >= step.since }
+            guard let entry = entries.last(where: { $0.name == step.playbook && $0.decidedAt >= step.since }) else {
+                return false
+            }
+            // The wait before a released entry goes on, because its trigger will not fire again for the right file.
+            return step.isAction || !released.contain(.init(playbook: entry.name, time: entry.decidedAt))
         }
         let actions = playbookStates[ordinal].steps.filter { $0.isAction && isImported($0) }
-        playbookStates[ordinal].steps.removeAll(where: isImported)
+        playbookStates[ordinal].steps = playbookStates[ordinal].steps.filter { !isImported($0) }
         withCorrection(ordinal) { features, decision in
             for action in actions where action.until > decision.decidedAt {
                 emitEnd(of: action, .ended, features, decision)

@@ -27,7 +27,8 @@ package struct PlaybookState: Equatable, Sendable {
     /// The current waits and actions. Each playbook has at most one wait and one action.
     package var steps: [Step] = []
     /// The time of the latest entry that a merge has brought from another id. The sender counts by id, so it cannot tell
-    /// whether such an entry led to a message, and no pause releases the entries up to this time.
+    /// whether such an entry led to a message, and no pause releases the entries up to this time. The undo of an import
+    /// keeps the entries that it does not withdraw counting in the same way.
     var inheritedUntil: Int64?
 
     package var isEmpty: Bool { entries.isEmpty && steps.isEmpty }

@@ -1,5 +1,5 @@
 // Remembers which entries into playbooks may have led to no message, because the playbook was stopped while its actions
-// were waiting (decision 0092).
+// were waiting (decision 0092), or because their import was taken back (decision 0097).
 //
 // Such an entry is released, in the holdout too. It keeps nobody out of a playbook whose actions all go through the
 // sender, which knows who was reached, and applies the cap and `again` to them. For any other playbook it still counts.
@@ -40,18 +40,31 @@ struct ReleasedEntries: Equatable {
         releases.removeAll { $0.expiry <= now }
         let counted = old.playbooksCountedBySender
         for source in counted where source.onceEnd ?? .max > now {
-            var from = max(now - source.expires, countedSince[source.name] ?? .min)
+            var from = now - source.expires
             if let next = new.playbooks.first(where: { $0.source.name == source.name })?.source {
                 // The undo of a mistaken offer withdraws all actions since the edit, as a pause would.
                 guard let editedAt, !next.hasSameOffers(as: source), source.onceTime == nil else { continue }
                 from = max(from, editedAt)
             }
-            let expiry = now + max(source.again, new.contact.cap?.period ?? 0)
-            if from < now { releases.append(Release(playbook: source.name, from: from, to: now, expiry: expiry)) }
+            release(source, from: from, to: now, new.contact)
         }
         countedSince = new.playbooksCountedBySender.reduce(into: [:]) { result, source in
             result[source.name] = counted.contains { $0.name == source.name } ? countedSince[source.name] : now
         }
+    }
+
+    /// Releases the entries between an import and its undo, except those into one-off campaigns.
+    mutating func release(_ period: ClosedRange<Int64>, under rules: Ruleset) {
+        for source in rules.playbooksCountedBySender where source.onceTime == nil {
+            release(source, from: period.lowerBound, to: period.upperBound, rules.contact)
+        }
+    }
+
+    private mutating func release(_ source: PlaybookSource, from start: Int64, to end: Int64, _ contact: ContactPolicy)
+    {
+        let from = max(start, countedSince[source.name] ?? .min)
+        let expiry = end + max(source.again, contact.cap?.period ?? 0)
+        if from < end { releases.append(Release(playbook: source.name, from: from, to: end, expiry: expiry)) }
     }
 
     /// Adds what another shard knows.

@@ -378,8 +378,8 @@ package final class Restore {
             erased[exactly: id].map { $0.returnedAt == nil } ?? false
         }
         return { [self] shard, engine in
-            engine.beginCatchUp(
-                restoredAt: now, isComplete: isComplete, undoesImports: options.undoesImports, isErased: isErased)
+            engine.beginCatchUp(restoredAt: now, isComplete: isComplete, isErased: isErased)
+            if let undone { engine.undoImports(in: undone.period) }
             for chunk in chunks[Int(shard)] + [{ buffers[Int(shard)] }] {
                 try chunk().array.withUnsafeBytes {
                     var reader = ByteReader($0)
