@@ -93,7 +93,8 @@ def test_a_manager_takes_back_an_upload_without_a_grace_period(shop: Shop) -> No
     listed = manager.call("GET", "")
     expect((listed["undo"], listed["current"], listed["latest"]), (None, None, []))
     trail = "SELECT 1 FROM changes JOIN customers ON id = customer WHERE CAST(name AS TEXT) = 'stranger'"
-    shop.wait_for("the history", lambda: not stored(shop, "history.db", trail))
+    overview = shop.data / "cockpit.socket", "/v1/overview"
+    shop.wait_for("the history", lambda: request(*overview)[0] == 200 and not stored(shop, "history.db", trail))
     expect_words(shop.rfmd("undo --yes", status=1), ABSENT)
 
 

@@ -1,14 +1,12 @@
 // Removes an undone import from the history. The daily values return to those of a copy from before it, and the cockpit
-// computes the days since then again. The recorded changes go when their corrections arrive.
+// computes the days since then again. The recorded changes go once the store has all corrections.
 
 extension HistoryStore {
-    /// Names the time of the latest undo.
-    package static let undoneAtKey = "import undone at"
-    fileprivate static let undoneSinceKey = "import undone since"
+    /// Names the time of the backup before an undone import, from `rewind` until `finishUndo`.
+    package static let undoneSinceKey = "import undone since"
 
     /// The cockpit may be using the store at `path`. No customer's id comes from the copy, so erasures stay.
-    package static func rewind(_ path: String, to copy: String, over period: ClosedRange<Int64>) throws(DatabaseFailure)
-    {
+    package static func rewind(_ path: String, to copy: String, madeAt time: Int64) throws(DatabaseFailure) {
         let database = try Database(store: path)
         try database.run("ATTACH ? AS earlier", .text(copy))
         let isDerived = "name GLOB 'reconstructed *' OR name GLOB 'basis *' OR name IN ('jump', 'orders known until')"
@@ -27,48 +25,43 @@ extension HistoryStore {
                 DELETE FROM facts WHERE \(isDerived);
                 INSERT INTO facts SELECT * FROM earlier.facts WHERE \(isDerived);
                 UPDATE facts SET value = 0 WHERE name = 'reconstructed orders';
-                REPLACE INTO facts
-                    VALUES ('\(undoneSinceKey)', \(period.lowerBound)), ('\(undoneAtKey)', \(period.upperBound));
+                REPLACE INTO facts VALUES ('\(undoneSinceKey)', \(time));
                 """)
         }
     }
-}
 
-extension HistoryStore.State {
-    /// How long after an undo a change with the cause `version` counts as one of its corrections, in ms.
-    private static let correctionMilliseconds: Int64 = 3_600_000
-
-    /// Returns the time from the latest undone import to its undo.
-    func undonePeriod() throws(DatabaseFailure) -> ClosedRange<Int64>? {
-        let query = "SELECT value FROM facts WHERE name = ?"
-        guard let since = try database.number(query, .text(HistoryStore.undoneSinceKey)),
-            let until = try database.number(query, .text(HistoryStore.undoneAtKey)), since <= until
-        else { return nil }
-        return since...until
+    /// Returns the ids that have changed between these times, and have been neither merged nor erased.
+    package func idsChanged(from start: Int64, to end: Int64) throws(DatabaseFailure) -> [[UInt8]] {
+        try rows(
+            """
+            SELECT name FROM changes JOIN customers ON id = customer WHERE at >= ? AND name IS NOT NULL
+            GROUP BY +customer HAVING min(at) <= ? AND NOT max(kind = 0 AND "to" = 0)
+            """, .number(start), .number(end)
+        ) { $0.bytes(0) }
     }
 
-    /// Deletes the changes that a correction reverses, and returns true if nothing is left to record. Otherwise `from`
-    /// becomes the rung before them. For example, silver to gold and gold to bronze leave silver to bronze.
-    func cancelOut(
-        _ change: Change, of customer: Int64, subject: Int64, from: inout Int64, to: Int64,
-        in period: ClosedRange<Int64>
-    ) throws(DatabaseFailure) -> Bool {
-        guard change.cause == .version, change.at >= period.lowerBound,
-            change.at < period.upperBound + Self.correctionMilliseconds
-        else { return false }
-        // Somebody who is left without orders gets no correction on a ladder whose rung stays the same.
-        let reversed = """
-            changes INDEXED BY trails WHERE customer = ? AND at >= ? AND (? OR subject = ? AND (kind = 0) = (? = 0))
-            """
-        let numbers: [Int64] = [customer, period.lowerBound, change.isProspect ? 1 : 0, subject, change.kind.rawValue]
-        let values = numbers.map { Database.Value.number($0) }
-        var first: (kind: Int64, from: Int64)?
-        try database.run("SELECT kind, \"from\" FROM \(reversed) ORDER BY at, number LIMIT 1", all: values) {
-            first = ($0.number(0), $0.number(1))
+    /// Deletes the changes since `time` of the ids that are gone, and those that a correction has led back to their
+    /// start, such as silver to gold and gold to silver. The steps of such a round trip add up to zero.
+    package func finishUndo(since time: Int64, gone: Set<[UInt8]>) throws(DatabaseFailure) {
+        try transaction { state throws(DatabaseFailure) in
+            for name in gone {
+                try state.database.run(
+                    "DELETE FROM changes INDEXED BY trails WHERE customer = ? AND at >= ?",
+                    .number(try state.id(ofCustomer: name)), .number(time))
+            }
+            try state.database.run(
+                """
+                WITH steps AS (
+                    SELECT *, sum(CASE kind WHEN 0 THEN "to" - "from" WHEN 1 THEN 1 ELSE -1 END)
+                        OVER (PARTITION BY customer, subject, kind = 0 ORDER BY at, number) AS balance
+                    FROM changes WHERE at >= ?),
+                trips AS (
+                    SELECT at, number, max(balance = 0 AND cause = ?)
+                        OVER (PARTITION BY customer, subject, kind = 0 ORDER BY at DESC, number DESC) AS is_reversed
+                    FROM steps)
+                DELETE FROM changes WHERE (at, number) IN (SELECT at, number FROM trips WHERE is_reversed)
+                """, .number(time), .number(Change.Cause.version.rawValue))
+            try state.database.run("DELETE FROM facts WHERE name = ?", .text(HistoryStore.undoneSinceKey))
         }
-        try database.run("DELETE FROM \(reversed)", all: values) { _ in }
-        guard let first, !change.isProspect else { return change.isProspect }
-        from = first.from
-        return change.kind == .rung ? from == to : first.kind != change.kind.rawValue
     }
 }

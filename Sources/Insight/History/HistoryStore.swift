@@ -252,7 +252,6 @@ extension HistoryStore.State {
         var versions: [String: (at: Int64, customers: Int64)] = [:]
         var erased: [Int64: CustomerErasure] = [:]
         let repeatsUntil = try database.number("SELECT value FROM facts WHERE name = 'repeats until'") ?? .min
-        let undone = try undonePeriod()
         for change in batch.changes {
             let customer: Int64
             if let erasure = findErasure(change.customer), erasure.covers(change.at) {
@@ -265,9 +264,6 @@ extension HistoryStore.State {
             if change.isProspect { try noteProspect(customer) }
             let subject = try id(of: change.subject)
             var (from, to) = (try id(of: change.from), try id(of: change.to))
-            if let undone, try cancelOut(change, of: customer, subject: subject, from: &from, to: to, in: undone) {
-                continue
-            }
             if change.at < repeatsUntil {
                 var isRepeat = false
                 try database.run(

@@ -6,9 +6,7 @@ import Settings
 
 extension ServiceFile {
     /// `backup` is the one from before the import. Returns a problem for each store that could not be changed.
-    package static func rewind(_ settings: Settings, to backup: BackupReader, over period: ClosedRange<Int64>) throws
-        -> [String]
-    {
+    package static func rewind(_ settings: Settings, to backup: BackupReader, madeAt time: Int64) throws -> [String] {
         let stores = all(settings).filter { $0.exists && ($0.kind == .history || $0.kind == .uploads) }
         var problems: [String] = []
         func rewindStore(_ store: ServiceFile, to copy: String?) {
@@ -16,7 +14,7 @@ extension ServiceFile {
                 if store.kind == .uploads {
                     try UploadStore(file: store.path).rewind(to: copy.map { UploadStore(file: $0) })
                 } else if let copy {
-                    try HistoryStore.rewind(store.path, to: copy, over: period)
+                    try HistoryStore.rewind(store.path, to: copy, madeAt: time)
                 }
             } catch { problems.append("\(store.path) still shows the import: \(text(of: error))") }
         }

@@ -45,7 +45,8 @@ extension LiveRestorePorts {
     /// Takes an undone import out of the cockpit's stores and the nightly backups.
     func removeUndoneImport(of restore: Restore) throws {
         guard let undone = restore.undone else { return }
-        let problems = try ServiceFile.rewind(configuration.settings, to: restore.open(), over: undone.period)
+        let problems = try ServiceFile.rewind(
+            configuration.settings, to: restore.open(), madeAt: undone.period.lowerBound)
         for problem in problems { deletion.reporter.notice("rfmd: \(problem)\n") }
         // The folder may be on a share that hangs. A restore refuses these backups in any case.
         let folder = BackupFolder(configuration.settings)

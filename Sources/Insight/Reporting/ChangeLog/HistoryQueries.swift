@@ -1,6 +1,7 @@
 // Computes daily aggregates, such as revenue and the number of customers on each rung (segment) of a ladder
 // (segmentation), and saves them in the SQLite history store. The aggregates are derived from the stored changes and
 // from periodic scans of all customers.
+import Engine
 import Glibc
 import History
 import Model
@@ -25,7 +26,6 @@ package final class HistoryQueries: Sendable {
         var lastDueAt: Int64 = .min / 2
         /// Whether the last attempt saved everything.
         var isSaved = false
-        var importUndoneAt: Int64?
         var ordersKnownUntil: Int64?
     }
     private let state = Mutex(State())
@@ -93,8 +93,6 @@ package final class HistoryQueries: Sendable {
         else {
             return
         }
-        let undoneAt = try? store.metadataValue(HistoryStore.undoneAtKey)
-        if state.withLock({ exchange(&$0.importUndoneAt, with: undoneAt) }) != undoneAt { pastDidChange() }
         let hour = TrustedClock.systemClocks().real / 3_600_000
         // Refunds can change days far in the past. Rewriting those days once an hour is enough.
         let rewritesAllDays = state.withLock { state in
@@ -102,6 +100,9 @@ package final class HistoryQueries: Sendable {
             return state.hour != hour
         }
         do throws(DatabaseFailure) {
+            if let time = try store.metadataValue(HistoryStore.undoneSinceKey) {
+                return try finishUndo(since: time, shards)
+            }
             try ChangeCalendar.noteFile(aggregates, in: store)
             try saveOrderAggregates(aggregates, rewritesAllDays: rewritesAllDays)
             try RungEngagement.save(aggregates, to: store)
@@ -121,6 +122,29 @@ package final class HistoryQueries: Sendable {
         }
     }
 
+    /// Removes the changes of an undone import as soon as possible. A restored shard responds only once it has published
+    /// its corrections, but a replica may still have the state from before the undo.
+    private func finishUndo(since time: Int64, _ shards: AllShards) throws(DatabaseFailure) {
+        defer { pastDidChange() }
+        guard let restoredAt = try? shards.scanShards({ $0.createdAt }).min(), restoredAt > time,
+            awaitEvents(before: TrustedClock.systemClocks().real, deadline: TrustedClock.monotonic() + 5_000)
+        else { return }
+        let ids = try store.idsChanged(from: time, to: restoredAt)
+        let kept = try? shards.scan { engine, _ in ids.filter { $0.withUnsafeBytes(engine.hasCustomer) } }
+        guard let kept else { return }
+        try store.finishUndo(since: time, gone: Set(ids).subtracting(kept.joined()))
+        state.withLock { $0.prospectsDay = .min }
+    }
+
+    /// Waits for `hasEvents`, and returns false if the monotonic clock passes the deadline first.
+    private func awaitEvents(before time: Int64, deadline: Int64) -> Bool {
+        while !hasEvents(before: time) {
+            if TrustedClock.monotonic() > deadline { return false }
+            usleep(100_000)
+        }
+        return true
+    }
+
     // MARK: Daily rung counts
 
     /// Saves how many customers were on each rung at the end of earlier days, by working backwards from this scan. The
@@ -131,10 +155,7 @@ package final class HistoryQueries: Sendable {
         // that far. The feed must also have caught up once before the scan, because only then does it track the changes
         // that the replicas have not applied yet.
         let deadline = TrustedClock.monotonic() + 5_000
-        while (feed.caughtUp?.at ?? .min) < aggregates.wallClockStart {
-            if TrustedClock.monotonic() > deadline { return }
-            usleep(100_000)
-        }
+        guard awaitEvents(before: aggregates.wallClockStart, deadline: deadline) else { return }
         guard let first = feed.caughtUp?.first, first + HistoryQueries.maxLag < aggregates.wallClockStart else {
             return
         }

@@ -22,6 +22,8 @@ package struct ShardView {
     package let batch: UInt64
     /// The time from which events are emitted, in ms.
     package let emitFrom: Int64
+    /// When this state began or was restored, in ms.
+    package let createdAt: Int64
     /// The time as of which queries are evaluated. The state is known to match the daemon's at that time. Nil if there
     /// are no customers yet.
     package let asOf: Int64?
@@ -32,9 +34,10 @@ package struct ShardView {
 
     package init(
         index: Int32, engine: Engine, version: Version, digest: Digest, chain: Digest? = nil, batch: UInt64 = 0,
-        emitFrom: Int64 = .min, asOf: Int64?, lagMilliseconds: Int64, storedVersions: [Digest: [UInt8]] = [:]
+        emitFrom: Int64 = .min, createdAt: Int64 = .max, asOf: Int64?, lagMilliseconds: Int64,
+        storedVersions: [Digest: [UInt8]] = [:]
     ) {
-        self.storedVersions = storedVersions
+        (self.createdAt, self.storedVersions) = (createdAt, storedVersions)
         (self.index, self.engine, self.version) = (index, engine, version)
         (self.digest, self.chain) = (digest, chain)
         (self.batch, self.emitFrom, self.asOf, self.lagMilliseconds) = (batch, emitFrom, asOf, lagMilliseconds)
@@ -146,7 +149,7 @@ package final class Follower: Sendable {
         return ShardView(
             index: followed.index, engine: shard.engine, version: shard.applier.version,
             digest: shard.versionDigest, chain: shard.sealed.chain, batch: shard.sealed.batch,
-            emitFrom: shard.genesis.emitFrom,
+            emitFrom: shard.genesis.emitFrom, createdAt: shard.genesis.createdAt,
             asOf: followed.asOf(source), lagMilliseconds: followed.lagMilliseconds(source) ?? 0,
             storedVersions: followed.storedVersions)
     }
