@@ -75,28 +75,26 @@ final class IntakeIdentity {
     func readLedger(
         _ options: IntakeOptions, _ reader: any LogReader, _ clock: TrustedClock, _ member: GroupMember
     ) throws(TransportFailure) {
-        try readUndoneImports(options, reader, member)
-        guard clock.elapsed() >= nextLedgerReadAt, options.rules?.keepsContacts == true else { return }
-        if ledgerOffset == nil { router.ledger = ContactLedger(group: options.group, now: clock.now()) }
-        ledgerOffset = try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
+        let isDue = clock.elapsed() >= nextLedgerReadAt && options.rules?.keepsContacts == true
+        // One reading finds all undone imports, because no intake runs during an undo.
+        guard isDue || published == nil && options.sources.contains(where: { $0.topic == topics.requests }) else {
+            return
+        }
+        if isDue && ledgerOffset == nil { router.ledger = ContactLedger(group: options.group, now: clock.now()) }
+        var state = PublishedState(group: options.group)
+        func load(_ record: VersionsRecord) {
+            if case .undoneImport = record.key { state.add(record) } else if isDue { router.ledger.load(record) }
+        }
+        let end = try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
             try reader.readVersions(
                 topics.versions, group: options.group, from: ledgerOffset ?? 0, progress: member.pollWhileBusy,
-                body: router.ledger.load)
+                body: load)
         }
+        published = published ?? state
+        guard isDue else { return }
+        ledgerOffset = end
         nextLedgerReadAt =
             (0..<options.partitions).allSatisfy(router.ledger.isComplete) ? .max : clock.elapsed() + 1_000
-    }
-
-    /// Learns which imports were taken back. One reading is enough, because no intake runs during an undo.
-    private func readUndoneImports(_ options: IntakeOptions, _ reader: any LogReader, _ member: GroupMember)
-        throws(TransportFailure)
-    {
-        guard published == nil, options.sources.contains(where: { $0.topic == topics.requests }) else { return }
-        var state = PublishedState(group: options.group)
-        try retrying(member.pauseWhileBusy) { () throws(TransportFailure) in
-            try state.read(topics.versions, reader, progress: member.pollWhileBusy)
-        }
-        published = state
     }
 
     /// Ignores a timestamp from the far future, which would keep erased ids from returning after a move.
