@@ -123,6 +123,14 @@ import Testing
         #expect(all.percent(all.waivedRuns) <= 55, "\(all.waiverSummary)")
     }
 
+    @Test func aWrongFileIsTakenBack() {
+        for seed in (1...).lazy.filter(RestoreDrill.undoesImport).prefix(12) {
+            let outcome = outcome(of: seed)
+            #expect(
+                outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
+        }
+    }
+
     /// Most waivers concern restores, whose runs are too few to show in the share of all runs.
     @Test func waiversLeaveEnoughOfTheRestoresChecked() {
         var all = Statistics()
@@ -216,6 +224,8 @@ import Testing
         .holdoutByShardCount: "the holdout has changed",
         .announcementsForgotten: "a broken chain",
         .recountSkipsRecord: "ends with the orders",
+        .undoneImportRead: "ends with the orders",
+        .strangersOverlooked: "what the wrong file said",
     ]
 
     #if SLOW_TESTS
@@ -292,6 +302,7 @@ extension Mutation {
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
             100
         case .digestNotCompared, .staleKeysUnread, .announcementsForgotten, .recountSkipsRecord: 100
+        case .undoneImportRead, .strangersOverlooked: 25
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }

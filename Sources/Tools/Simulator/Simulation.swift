@@ -50,6 +50,7 @@ public enum Simulation {
             && SeededRandom(seed, 83).chance(70)
         if mutation == nil { options.profileRules = ProfileAudit.rules(of: seed) }
         mutation?.bias(&options)
+        if mutation?.needsUndo ?? RestoreDrill.undoesImport(seed) { RestoreDrill.adaptForUndo(&options) }
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
         if options.hasIntake { world.trace.record(world.scheduler.now, "the intake reads \(world.sourceOptions)") }

@@ -38,6 +38,7 @@ struct CustomerAction {
     var isAnonymous = false
     var isBackfill = false
     var isImport: Bool { eventID.hasPrefix("i") }
+    var isOfWrongFile: Bool { eventID.hasPrefix("w") }
 
     static let alsoFields = ["also_1", "also_2"]
 

@@ -140,7 +140,10 @@ public enum Mutation: String, CaseIterable, Sendable {
     case staleKeysUnread
     /// A recount forgets what subscribers were told, or skips the first record of an input.
     case announcementsForgotten, recountSkipsRecord
+    /// The intake reads an undone import again, or the undo overlooks the ids that only that import brought.
+    case undoneImportRead, strangersOverlooked
 
+    var needsUndo: Bool { self == .undoneImportRead || self == .strangersOverlooked }
     var needsRecount: Bool { self == .announcementsForgotten || self == .recountSkipsRecord }
 
     /// Whether runs with this mutation restore a backup.
@@ -149,7 +152,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount, .staleKeysUnread:
             true
-        default: needsRecount
+        default: needsRecount || needsUndo
         }
     }
 
@@ -313,6 +316,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case (.gapEventsUnread, true): topic.hasSuffix("-changes") || topic == topics.warnings
         case (.gapActionsUnread, true): topic == topics.trials || topic == topics.actions
         case (.newerErasuresUnread, true): topic == topics.erased
+        case (.strangersOverlooked, true): World.eventTopics.contains(topic) && entry.keyText.hasPrefix("w")
         case (.staleKeysUnread, false): topic == topics.profiles
         default: false
         }
@@ -324,7 +328,8 @@ public enum Mutation: String, CaseIterable, Sendable {
         case (.newerRefusalsUnread, .history), (.newerRefusalsUnread, .complete), (.newerRefusalsUnread, .pause):
             isRestore
         case (.revisionOverlooked, .edit(number: 2, _)): !isRestore && !process.instance.hasPrefix("editor")
-        case (.pauseIgnored, .pause), (.halfRestoredStarted, .restoreMarker): !isRestore
+        case (.pauseIgnored, .pause), (.halfRestoredStarted, .restoreMarker), (.undoneImportRead, .undoneImport):
+            !isRestore
         default: false
         }
     }

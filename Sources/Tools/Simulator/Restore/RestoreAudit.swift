@@ -58,6 +58,7 @@ struct RestoreAudit {
         subscriber = try Subscriber(world, restores, exemptions)
         records = (world.producedLogs.flatMap { $0.everCommitted().map(\.entry) } + world.imports).filter {
             !exemptions.incomplete.contains(world.customer(of: $0))
+                && world.customerActions[$0.timestamp]?.isOfWrongFile != true
         }
         world.versionsRecords.forEach(ledger.load)
         erased = world.erasedList
@@ -100,8 +101,23 @@ struct RestoreAudit {
                 if model != nil && !exemptions.muted.contains(id) { try checkView(of: id, reader, ordinal) }
             }
         }
+        let inWrongFile = Set(world.customerActions.values.filter(\.isOfWrongFile).map(\.customer))
+        for id in gone.intersection(inWrongFile).sorted() {
+            try checkStranger(id, at: engines[Int(world.shard(of: id))].clock ?? .max)
+            gone.remove(id)
+        }
         if model != nil, let id = gone.subtracting(exemptions.muted.union(exemptions.incomplete)).min() {
             throw Violation("subscribers never learn that \(id) is gone")
+        }
+    }
+
+    /// An id that only the wrong file brought must end as somebody without orders, and with nothing open.
+    private func checkStranger(_ id: String, at now: Int64) throws(Violation) {
+        let view = subscriber.views[id] ?? [:]
+        let hasEpisode = view.contains { !$0.key.hasPrefix("ladder") && !$0.value.isEmpty }
+        let hasAction = subscriber.openActions[id, default: [:]].values.contains { $0 > now }
+        if hasEpisode || hasAction || view["ladder lifecycle"] != "prospect" {
+            throw Violation("subscribers keep what the wrong file said of \(id)")
         }
     }
 

@@ -1,5 +1,5 @@
 // Plays an operator's bad day while faults are injected: backups, a disaster, and a restore that is run until it finishes.
-// Some days end with a recount.
+// Some days end with a recount, and on others the restore takes back a wrong file.
 import Backup
 import Codec
 import Model
@@ -55,6 +55,24 @@ final class RestoreDrill {
             options.faults.filter { ![.newVersion, .takeOver, .unreadDeleted].contains($0) } + [.newVersion]
     }
 
+    /// Returns true for one seed in thirty, none of which has the ordinary drill or is an older regression seed.
+    static func undoesImport(_ seed: UInt64) -> Bool { !isEnabled(seed) && SeededRandom(seed, 1308).one(in: 25) }
+
+    /// An undo refuses if records are lost, so these runs have only faults that destroy nothing.
+    static func adaptForUndo(_ options: inout Options) {
+        let kept: [Fault] = [
+            .kill, .killAtPoint, .powerLoss, .pause, .cutOff, .brokersDown, .lostResponses, .inDoubtCommits,
+            .slowMarkers,
+            .restart, .scale,
+        ]
+        (options.faults, options.disasters) = (options.faults.filter(kept.contains), [.disks])
+        (options.undoesImport, options.hasIdentity, options.hasPortraits) = (true, true, true)
+        (options.topics, options.variesInputs, options.isTransactionalUpstream) = ([World.outputs.events], false, false)
+        (options.rules, options.limits[0], options.emitFrom, options.records) = ([0], StateLimits(), .min, 200)
+        (options.hasFits, options.hasEdits, options.hasVisitors, options.waitsForOrders) = (false, false, false, false)
+        (options.hasBackfill, options.hasImports, options.importPatience) = (false, false, nil)
+    }
+
     init(_ world: World, _ faults: FaultInjector, run: @escaping (Int64, () -> Bool) -> Bool) {
         (self.world, self.faults, self.run) = (world, faults, run)
         random = SeededRandom(world.options.seed, 72)
@@ -71,6 +89,7 @@ final class RestoreDrill {
             // A later disaster is mostly repaired with the same backup.
             if backup == nil || random.one(in: 3) { try backUp() }
             guard var backup else { return }
+            if world.options.undoesImport { sendWrongFile() }
             let trials = world.cluster.committed(in: World.outputs.trials).count
             wait(0...8_000)
             let losesTrials = disaster == .outputs && world.cluster.committed(in: World.outputs.trials).count > trials
@@ -89,9 +108,21 @@ final class RestoreDrill {
             cockpit?.isStopped = true
             try restore(backup)
             cockpit?.isStopped = false
-        } else if recounts {
+        } else if recounts && !world.options.undoesImport {
             try recount(cockpit)
         }
+    }
+
+    /// Returns once the intake has read the file, because an undo refuses until then.
+    private func sendWrongFile() {
+        world.isSendingWrongFile = true
+        wait(2_000...8_000)
+        world.isSendingWrongFile = false
+        let requests = TopicPartition(topic: World.outputs.requests, partition: 0)
+        let end = world.cluster.log(requests).end
+        func isRead() -> Bool { world.committedOffset(ofSource: requests) >= end }
+        if !run(30_000, isRead) { faults.heal() }
+        _ = run(120_000, isRead)
     }
 
     /// Kills the daemons, and returns what a restore makes of the backup and of what they have left on the disk. Their

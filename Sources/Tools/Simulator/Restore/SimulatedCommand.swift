@@ -135,6 +135,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
 
     func plan(_ file: [UInt8], former: SimulatedCluster?) throws -> Restore {
         var options = options
+        options.undoesImports = world.options.undoesImport
         options.former = former.map { _ in (World.outputs, options.ladders, options.optionalOutputs) }
         let formerCluster = former.map { SimulatedCommand(process, reading: $0) }
         return try Restore(options, self, formerCluster: formerCluster, open: Self.opener(file))

@@ -17,6 +17,8 @@ struct Subscriber {
     private(set) var views: [String: [String: String]] = [:]
     /// The true time of the first event about each id.
     private(set) var knownSince: [String: Int64] = [:]
+    /// When each customer's actions expire, by trial, unless they were withdrawn.
+    private(set) var openActions: [String: [String?: Int64]] = [:]
     /// How often each id was announced as erased.
     private(set) var erasures: [String: Int] = [:]
     /// False after a restore that lacked inputs or published events. Only later events are then in `views`.
@@ -111,7 +113,10 @@ struct Subscriber {
         case "downgrade.withdrawn": return change("downgrade", "ladder", from: event["effective_at"], to: nil)
         case "tag.entered": return change("tag", "tag", from: nil, to: "set")
         case "tag.left": return change("tag", "tag", from: "set", to: nil)
-        case "action.due", "action.withdrawn": return once("trial")
+        case "action.due", "action.withdrawn":
+            let expiry = event["type"] == "rfm.action.due.v1" ? event["expires_at"] : nil
+            openActions[id, default: [:]][event["trial"]] = expiry.flatMap { CivilTime.parse($0) }
+            return once("trial")
         case "trial.entered": return enter(id, event, publishedAt)
         case "trial.skipped": return nil
         case "customer.merged":

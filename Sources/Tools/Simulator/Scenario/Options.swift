@@ -128,6 +128,8 @@ struct Options {
     /// Whether a run with restores has backfill in its inputs, and orders from `rfmd import --send`.
     var hasBackfill = false
     var hasImports = false
+    /// Whether the restore takes back a wrong file.
+    var undoesImport = false
     var limitsBytes: Bool { rules.contains { limits[$0].bytes != nil } }
     var hasLimits: Bool { rules.contains { limits[$0] != StateLimits() } }
 

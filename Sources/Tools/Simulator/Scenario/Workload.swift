@@ -154,6 +154,7 @@ final class Workload {
         let now = world.options.isEventClock ? eventTime : world.scheduler.now - random.int64(0...20)
         let actions = identity.next(at: now)
         if world.options.hasImports && random.one(in: 10) { importOrder(before: now) }
+        if world.options.undoesImport && random.one(in: 2) { sendOrderForUndo(at: now) }
         if world.options.hasRestores { return actions.compactMap(recordForRestores) }
         return actions.map { action in
             var record = Record(topic: World.outputs.events, key: nil, value: action.json, action: action)
@@ -204,6 +205,21 @@ final class Workload {
             record.source = .init(topic: usesRequests ? World.outputs.requests : "src.0", partition: 0)
         }
         return record
+    }
+
+    /// Sends a live order or a row of the wrong file. The ids "k0" to "k2" have both, and those with "w" only such rows.
+    /// A row is not marked as backfill, so that it causes events as an announced import does.
+    private func sendOrderForUndo(at now: Int64) {
+        generatedCount += 1
+        let isWrong = world.isSendingWrongFile && !random.one(in: 4)
+        let customer = "\(isWrong && random.one(in: 2) ? "w" : "k")\(random.int(0...2))"
+        let id = "\(isWrong ? "w" : "k")-\(generatedCount)"
+        var action = CustomerAction(kind: .purchase, eventID: id, customer: customer, time: now)
+        action.order = .init(id: id, placedAt: now, units: 200)
+        var record = Record(topic: World.outputs.events, value: action.json, action: action)
+        record.source = TopicPartition(topic: isWrong ? World.outputs.requests : "src.0", partition: 0)
+        if isWrong { record.headers = [RecordHeader(name: SourceRecord.importHeader, value: nil)] }
+        append(record, producer: 0)
     }
 
     /// Imports an old order. Its customer is in no other input, because a restore applies imports ahead of those.

@@ -51,6 +51,7 @@ final class World: @unchecked Sendable {
     /// merges customer ids.
     var customerActions: [Int64: CustomerAction] = [:]
     var imports: [LogEntry] = []
+    var isSendingWrongFile = false
     /// The true times at which `--rebuild` accepted a loss, or a shard began again because no trace of it was left.
     private(set) var rebuildTimes: [Int64] = []
     /// True while the schema registry is unavailable.
