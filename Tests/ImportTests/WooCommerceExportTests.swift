@@ -47,7 +47,7 @@ import Testing
     {
         var environment = ImportEnvironment(now: 1_796_083_200_000, zones: SystemZones.load, progress: { _, _ in })
         environment.currency = "EUR"
-        environment.earlierOrders = { _, _ in earlier }
+        environment.earlierOrders = { _, _, _ in EarlierOrder.Found(earlier) }
         var choices = ImportChoices()
         choices.zone = "UTC"
         let importer = try Importer(files.map { MemoryFile(header + $0) }, choices, environment)
