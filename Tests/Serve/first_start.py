@@ -146,13 +146,15 @@ def test_a_new_shop_is_set_up(shop: Shop) -> None:
 
 
 def test_the_first_file_is_read_in_the_zone_that_was_typed(shop: Shop) -> None:
-    (export := shop.folder / "days.csv").write_text("customer_id,date,amount\nann,2024-03-01,12.50\n")
+    (export := shop.folder / "days.csv").write_text("customer_id,date,amount,status\nann,2024-03-01,12.50,paid\n")
     with default_ports(), socket.socket() as squatter:
         with contextlib.suppress(OSError):
             squatter.bind(("127.0.0.1", 9473))
         with serving_at_terminal(shop, str(export), "--currency", "USD") as terminal:
+            terminal.answer("Is this right?", "yes")
             terminal.answer("zone", "America/Chicago")
             terminal.await_text(WELCOME)
+            expect(terminal.text.count("Is this right?"), 1)
             expect_words(shop.rfmd(f"import {export} --compare"), "1 order is already known")
 
 
@@ -184,7 +186,7 @@ def test_the_same_export_is_not_read_by_other_columns(shop: Shop) -> None:
     shop.launch(f"{export} --time datetime")
     shop.await_ready()
     expect_words(shop.log, "was imported with --time date, so its orders could count twice")
-    for options in "--time datetime", "--time date --quantity none":
+    for options in "--time datetime", "--time datetime --earlier ask", "--time date --quantity none":
         expect_words(shop.rfmd(f"import {later} {options} --send", status=1), "could count twice")
     expect_words(shop.rfmd(f"import {export} --time date --send"), " sent to rfmd: ")
     shop.wait_for("the same orders", lambda: shop.totals() == totals)

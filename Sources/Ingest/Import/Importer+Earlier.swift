@@ -14,6 +14,12 @@ extension Importer {
         (finalOrders.orders + finalOrders.cancellations).map { (eventOrderID($0.ledgerIndex), $0.time) }
     }
 
+    /// Whether the files' orders take the place of stored ones that have other ids.
+    package var replacesEarlierOrders: Bool {
+        conflicts.cancelsMissing || conflicts.answers[.grouping] != nil
+            || conflicts.open.contains { $0.kind == .grouping && $0.assumesSame }
+    }
+
     /// The stored orders that this import cancels, although no row says so.
     var withdrawnOrders: [FinalOrder] { earlier.replaced + (conflicts.cancelsMissing ? missing : []) }
 

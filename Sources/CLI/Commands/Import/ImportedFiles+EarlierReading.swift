@@ -11,7 +11,7 @@ extension ImportedFiles {
     /// Throws if the latest upload with these headers chose other columns, and most of these orders seem to be new.
     /// `compare` is called only in the first case, because it is slow.
     func requireEarlierColumns(_ settings: Settings, compare: () throws -> ImportComparison?) throws {
-        if invocation.value("earlier") != nil { return }
+        if importer.replacesEarlierOrders { return }
         guard let earlier = Self.earlierAnswers(for: layout, settings) else { return }
         let before = try Self.columnOptions(among: earlier)
         guard try before != Self.columnOptions(among: ImportAnswers.remembered(from: self)),

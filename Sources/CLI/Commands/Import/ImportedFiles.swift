@@ -125,7 +125,7 @@ struct ImportedFiles {
                 if !correction.isEmpty { continue }
             }
             let options = exportOptions(of: answered).filter { !mapping.answers.contains("meaning=\($0.value ?? "")") }
-            let typed = options.filter { answers.values[$0.name] != given[$0.name] }
+            let typed = options.filter { $0.name != "earlier" && answers.values[$0.name] != given[$0.name] }
             if confirms, !typed.isEmpty, invocation.value("save-mapping") == nil {
                 terminal?.show("To keep the answers in a file, add --save-mapping shop.mapping\n")
             }

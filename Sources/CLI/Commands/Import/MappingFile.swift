@@ -45,6 +45,8 @@ struct MappingFile {
             if answer.isEmpty || answer.hasPrefix("#") { continue }
             if parts.count == 2, parts[0] == "layout" {
                 layouts.append(parts[1])
+            } else if parts[0] == "earlier" {
+                throw Refusal("\(name), line \(index + 1): remove 'earlier', because it applies to one import only")
             } else {
                 answers += try ImportAnswers.encoded(ImportAnswers([answer], from: "\(name), line \(index + 1)").values)
             }

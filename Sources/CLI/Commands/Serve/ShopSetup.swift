@@ -26,12 +26,12 @@ struct ShopSetup {
     static func writeConfiguration(_ invocation: Invocation, _ exports: ImportedFiles.Opened?) throws -> ImportedFiles?
     {
         let (file, terminal) = (try NewConfigurationFile(invocation.configPath), Prompt())
-        func read(_ invocation: Invocation) throws -> ImportedFiles? {
+        func read(_ invocation: Invocation, asking terminal: Prompt?) throws -> ImportedFiles? {
             try exports.map {
                 try ImportedFiles.read($0.files, unread: $0.unread, invocation, nil, isNewShop: true, asking: terminal)
             }
         }
-        let imported = try read(invocation)
+        let imported = try read(invocation, asking: terminal)
         let locale = try ShopLocale(invocation, Configuration.adaptive.settings, imported, [], asking: terminal)
         guard let currency = locale.currency else {
             throw invocation.usageError(
@@ -51,7 +51,9 @@ struct ShopSetup {
         var answered = first.invocation
         answered.values["zone"] = setup.zone
         answered.repeated["zone"] = [setup.zone]
-        var again = try read(answered)
+        // The first reading has asked the questions and saved their answers.
+        (answered.values["save-mapping"], answered.repeated["save-mapping"]) = (nil, nil)
+        var again = try read(answered, asking: nil)
         again?.answers = first.answers
         return again
     }
