@@ -3,7 +3,7 @@
 from imports import await_intake, expire
 from served_shop import Shop, expect, expect_words
 from uploader import Uploader, start_with_uploads
-from weekly_files import await_totals, counts, run
+from weekly_files import ORDERS, await_totals, counts, run
 
 ROWS = "Customer ID,Date,Amount\n"
 RECEIPTS = "Receipt No,Customer ID,Date,Total\n"
@@ -39,6 +39,18 @@ def test_a_corrected_zone_moves_numbered_orders_both_ways(shop: Shop) -> None:
         expect_known(shop, table, f"--zone {zone}")
 
 
+def test_a_file_can_be_corrected_again_after_moving_east(shop: Shop) -> None:
+    shop.start()
+    table = ORDERS + "".join(f"{100 + n},{n},2025-03-1{n} 10:07,{n}0.00,0,paid\n" for n in range(3, 6))
+    run(shop, table)
+    for zone in "Asia/Shanghai", "Asia/Tokyo":
+        expect(run(shop, table, f"--compare --send --zone {zone}")["comparison"]["changed"]["dates"], 3)
+    run(shop, table.replace("30.00", "33.00").replace("40.00,0,paid", "40.00,0,cancelled"), "--send --zone Asia/Tokyo")
+    await_totals(shop, {"3": (1, 3300), "4": (0, 0), "5": (1, 5000)})
+    # This export is one hour older.
+    expect_known(shop, table, "--zone Asia/Tokyo --exported 2025-03-15T00:07:00Z")
+
+
 def test_a_corrected_zone_repeats_no_sale_and_no_refund_without_a_number(shop: Shop) -> None:
     start_with_uploads(shop)
     rows = ["7,2025-03-13,50.00\n", "8,2025-03-14,20.00\n", "9,2025-03-15,25.00\n", "7,2025-03-17,-10.00\n"]
@@ -56,6 +68,60 @@ def test_a_daily_purchase_is_no_change_of_the_zone(shop: Shop) -> None:
         table = ROWS + "".join(f"{name},2025-03-{day},3.50\n" for name in "789")
         expect(conflicts(run(shop, table, "--send --zone Europe/Berlin")), [])
     await_totals(shop, dict.fromkeys("789", (3, 1050)))
+
+
+def test_regulars_end_one_file_and_begin_the_next(shop: Shop) -> None:
+    shop.start()
+    weeks = [(["15 18", "16 18"], "16 19"), (["17 09", "18 09"], "17 10")]
+    for visits, refund in weeks:
+        rows = "".join(f"{name},2025-03-{visit}:00,12.00\n" for visit in visits for name in "789")
+        run(shop, f"{ROWS}{rows}7,2025-03-{refund}:00,-2.00\n", "--send --earlier ask")
+    await_totals(shop, {"7": (4, 4400), "8": (4, 4800), "9": (4, 4800)})
+
+
+def test_overlapping_files_of_two_tills_raise_no_question(shop: Shop) -> None:
+    shop.start()
+    for days in (13, 14), (14, 15):
+        for names in "123", "789":
+            rows = "".join(f"{name},2025-03-{day},3.50\n" for day in days for name in names)
+            run(shop, ROWS + rows, "--send --earlier ask")
+    await_totals(shop, dict.fromkeys("123789", (3, 1050)))
+
+
+def test_a_till_that_restarts_is_asked_about_once(shop: Shop) -> None:
+    shop.start()
+    for day, wanted in (13, []), (14, ["number"]), (15, []):
+        rows = "".join(f"{n},c{n},2025-03-{day} 1{n}:{day},3.50\n" for n in (1, 2, 3))
+        expect(conflicts(run(shop, RECEIPTS + rows, "--send")), wanted)
+    await_totals(shop, dict.fromkeys(["c1", "c2", "c3"], (3, 1050)))
+
+
+def test_rows_are_grouped_by_day_and_back(shop: Shop) -> None:
+    shop.start()
+    table = ROWS + "7,2025-03-13,10.00\n7,2025-03-13,20.00\n9,2025-03-13,4.00\n8,2025-03-14,5.00\n"
+    run(shop, table, "--send --order customer-day")
+    for order, count in [("none", 2), ("customer-day", 1)] * 2:
+        expect(conflicts(run(shop, table, f"--send --order {order}")), ["grouping"])
+        await_totals(shop, {"7": (count, 3000), "8": (1, 500), "9": (1, 400)})
+        expect_known(shop, table, f"--order {order}")
+
+
+def test_a_regrouped_day_can_grow(shop: Shop) -> None:
+    shop.start()
+    table = ROWS + "8,2025-03-13,5.00\n7,2025-03-14,10.00\n7,2025-03-14,20.00\n"
+    run(shop, table, "--send --order none")
+    run(shop, table, "--send --order customer-day")
+    run(shop, table + "7,2025-03-14,1.00\n", "--send --order customer-day --earlier ask")
+    await_totals(shop, {"7": (1, 3100), "8": (1, 500)})
+
+
+def test_a_mapping_holds_no_answer_about_earlier_orders(shop: Shop) -> None:
+    shop.start()
+    mapping, table = shop.folder / "till.mapping", ROWS + "7,2025-03-13,10.00\n"
+    run(shop, table, f"--compare --earlier missing=cancel --answer earlier=zone=same --save-mapping {mapping}")
+    assert "earlier" not in mapping.read_text()
+    mapping.write_text("earlier=missing=cancel\n")
+    expect_words(str(run(shop, table, f"--send --mapping {mapping}", status=1)), "one import only")
 
 
 def test_another_grouping_replaces_the_orders(shop: Shop) -> None:

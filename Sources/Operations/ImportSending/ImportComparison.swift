@@ -48,11 +48,10 @@ package struct ImportComparison {
         var (shardsLeft, applied) = (live.counts[live.outputs.journal] ?? 0, 0)
         if shardsLeft == 0 { throw TextFailure(text: "there is no state to compare with yet: start rfmd first") }
         var finished: Set<String> = []
-        var (hasCustomers, knowsCustomer) = (false, false)
+        isUnfamiliar = importer.isLayoutNew
         try ShardCopies(configuration, live).forEachShard { shard in
             shardsLeft -= 1
             let knownCount = shard.customers.customerCount
-            hasCustomers = hasCustomers || knownCount > 0
             isAnnounced = isAnnounced || options.announces && shard.engine.endOfHistory != nil
             if let time = shard.engine.ordersKnownUntil {
                 let day = CivilTime.text(day: configuration.version.zone.day(of: time))
@@ -68,9 +67,7 @@ package struct ImportComparison {
                     progress.update(.comparing, rows: applied, of: orders + refunds + cancellations)
                 }
                 applied += 1
-                if importer.isLayoutNew, let ordinal = shard.ordinal(of: name.customer), ordinal < knownCount {
-                    knowsCustomer = true
-                }
+                if isUnfamiliar, shard.ordinal(of: name.customer) ?? .max < knownCount { isUnfamiliar = false }
                 if earlier[name] == nil {
                     earlier[name] = .some(shard.order(name.id, of: name.customer))
                     names.append(name)
@@ -82,7 +79,6 @@ package struct ImportComparison {
                 if let order = shard.order(name.id, of: name.customer) { count(name, earlier[name] ?? nil, order) }
             }
         }
-        isUnfamiliar = importer.isLayoutNew && hasCustomers && !knowsCustomer
     }
 
     /// Also counts an order that is so old that the engine keeps only its customer's totals.

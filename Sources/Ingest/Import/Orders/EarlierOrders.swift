@@ -115,6 +115,11 @@ struct EarlierOrders {
         enter(found.orders, pairing, edges, people, prefixes) {
             returners.contains($0.customer) || named.contains($0.id)
         }
+        for (own, other) in pairing.pairs {
+            let storedTime = found.orders[other.index].updatedAt
+            let lead = storedTime - pairing.table(of: own).updateTime(ofOrderAt: own.time)
+            if OrderPairing.isRaised(by: lead) { updateTimes[own.index] = storedTime }
+        }
     }
 
     /// Adds the stored orders that the files need, replace or lack to the ledger.

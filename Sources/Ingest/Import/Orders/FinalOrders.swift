@@ -88,6 +88,9 @@ struct FinalOrders {
         orders += earlier.absent
         for (index, order) in orders.enumerated() { finalIndexes[Int(order.ledgerIndex)] = Int32(index) }
         if ledger.orders.contains(where: { $0.isReturn || $0.returnRows > 0 }) { applyReturns(tables, earlier) }
+        for (place, order) in cancellations.enumerated() {
+            cancellations[place].updatedAt = max(order.updatedAt, earlier.updateTimes[Int(order.ledgerIndex)] ?? .min)
+        }
         cancellations.sort { ($0.time, $0.ledgerIndex) < ($1.time, $1.ledgerIndex) }
         var seen = Set<DatedRefund>()
         for (index, refund) in ledger.datedRefunds.enumerated() where finalIndexes[Int(refund.order)] >= 0 {

@@ -19,7 +19,7 @@ package struct OrderConflict: Sendable {
             switch kind {
             case .zone: "earlier orders at another time, as after a change of the time zone"
             case .grouping: "the sum of a customer's earlier orders of that day, in another grouping"
-            case .number: "the number of another buyer's earlier order"
+            case .number: "the number of an earlier order of another buyer or day"
             case .buyer: "the number, the time and the amount of another buyer's earlier order"
             case .repeated: "an earlier sale or refund without a number, although the files hardly overlap"
             }

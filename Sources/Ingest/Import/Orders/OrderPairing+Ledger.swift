@@ -89,22 +89,32 @@ extension OrderPairing {
                 Item(index, note.id, person, time, refund.minorUnits, lacksNumber: note.id.isEmpty))
         }
         var repeats: [Item] = []
+        let shifts = stride(from: Order.quarterHour, through: Self.maxZoneShift, by: Int(Order.quarterHour))
+            .flatMap { [-$0, $0] }
+        // If all sales are new, an equal return on the next day is new too.
+        let mayOverlap = !pairs.isEmpty || new.isEmpty
         for (person, sales) in byPerson {
-            var listed = returns[person, default: [:]]
+            guard var listed = returns[person] else { continue }
             let known = Dictionary(grouping: sales.flatMap { orders[$0].refunds }) { $0.time }
+            var shifted: [Int64: Item] = [:]
             for (time, refunds) in known.sorted(by: { $0.key < $1.key }) {
                 let sum = refunds.reduce(Int64(0)) { $0 &+ $1.amount }
-                let shifted = listed.keys.filter { known[$0] == nil && Self.isZoneShift($0 - time) }.sorted()
-                    .first { listed[$0]?.reduce(Int64(0)) { $0 &+ $1.amount } == sum }
-                guard let rows = listed.removeValue(forKey: listed[time] == nil ? shifted ?? time : time) else {
-                    continue
+                func fits(_ shift: Int64) -> Bool {
+                    guard let rows = listed[time + shift], known[time + shift] == nil else { return false }
+                    let total = rows.reduce(Int64(0)) { $0 &+ $1.amount }
+                    return total == sum && (mayOverlap || date(time) == date(time + shift))
                 }
+                guard let shift = listed[time] == nil ? shifts.first(where: fits) : 0,
+                    let rows = listed.removeValue(forKey: time + shift)
+                else { continue }
                 repeats += rows.filter { row in row.amount == sum || refunds.contains { $0.amount == row.amount } }
-                for sale in sales where rows[0].time != time {
-                    for place in orders[sale].refunds.indices where orders[sale].refunds[place].time == time {
-                        orders[sale].refunds[place].time = rows[0].time
-                        if !rows[0].isNumbered { orders[sale].refunds[place].hasID = { _ in true } }
-                    }
+                if shift != 0 { shifted[time] = rows[0] }
+            }
+            for sale in sales {
+                for (place, refund) in orders[sale].refunds.enumerated() {
+                    guard let row = shifted[refund.time] else { continue }
+                    orders[sale].refunds[place].time = row.time
+                    if !row.isNumbered { orders[sale].refunds[place].hasID = { _ in true } }
                 }
             }
         }

@@ -16,7 +16,7 @@ struct OrderPairing {
 
     private struct Key: Hashable {
         var number = "", person = ""
-        var time: Int64 = 0, amount: Int64 = 0
+        var date: Int64 = 0, amount: Int64 = 0
     }
 
     /// The orders that have no partner.
@@ -32,72 +32,116 @@ struct OrderPairing {
     let stored: [EarlierOrder]
     let ledger: OrderLedger
     let tables: [ParsedTable]
+    /// The files' UTC offset, in ms.
+    private let offset: Int64
 
     private static let day = CivilTime.millisecondsPerDay, hour = 4 * Order.quarterHour
+    /// The noons of two days are at least 23 hours apart.
+    static let maxZoneShift = 23 * hour - Order.quarterHour
+    /// Keeps the time linear even if one customer, such as `Walk-in`, has most of the orders.
+    private static let maxCandidates = 500
+    /// A zone further east makes a file seem older, so its update time is raised in steps of this size. Real export
+    /// times do not differ by the odd millisecond, which lets a later import recognise the same export.
+    private static let raiseStep = Order.quarterHour + 1
 
-    /// Returns true if two zones can differ by this much. The noons of two days are at least 23 hours apart.
-    static func isZoneShift(_ gap: Int64) -> Bool { gap != 0 && gap % Order.quarterHour == 0 && abs(gap) < 23 * hour }
+    /// Returns true if a stored update time that is this far ahead of a file's is the file's own, after being raised.
+    static func isRaised(by lead: Int64) -> Bool { lead > 0 && lead < 2 * day && lead % raiseStep == 0 }
 
+    /// `old` is sorted by time.
     init(
         new: [Item], old: [Item], _ stored: [EarlierOrder], _ ledger: OrderLedger, _ tables: [ParsedTable],
         _ conflicts: OrderConflicts
     ) {
         (self.new, self.old, self.stored) = (new, old, stored)
         (self.ledger, self.tables, self.conflicts) = (ledger, tables, conflicts)
-        pairEqualOrders()
-        pairShiftedOrders()
+        offset = Int64(new.last.map { ledger.orders[$0.index].offsetQuarterHours } ?? 0) * Order.quarterHour
+        // An earlier regrouping has left ids with other amounts and cancelled ones, which must not hide the next.
+        pairEqualOrders(cancelled: false)
         pairRegroupedOrders()
-        pairNumbers()
+        pairEqualOrders(cancelled: true)
+        pairChangedAmounts()
+        doubtRepeats()
+        pairShiftedOrders()
+        pairNumbers(among: old)
     }
 
-    private mutating func pairEqualOrders() {
-        accept(find(by: { Key(number: $0.number, person: $0.person, time: $0.time) }, where: { _, _ in true }))
+    private mutating func pairEqualOrders(cancelled: Bool) {
+        accept(
+            find(
+                by: { Key(number: $0.number, person: $0.person, amount: $0.amount) },
+                where: { stored[$1.index].isCancelled == cancelled }))
         // An order that was corrected still has the id of its first reading.
         accept(
             find(
-                by: { Key(person: $0.person, time: $0.time, amount: $0.amount) },
+                by: { Key(person: $0.person, amount: $0.amount) },
                 where: {
-                    $0.isNumbered == $1.isNumbered ? !$0.isNumbered : stored[$1.index].isOfLayout
+                    stored[$1.index].isCancelled == cancelled
+                        && ($0.isNumbered == $1.isNumbered ? !$0.isNumbered : stored[$1.index].isOfLayout)
                 }))
-        // The files lack other orders of the only date that they share, so they may have the rest of that day.
-        guard let time = pairs.first?.new.time, pairs.allSatisfy({ $0.new.time == time && !$0.new.isNumbered }),
-            !new.isEmpty, old.contains(where: { $0.time == time && counts($0) }),
-            !conflicts.isSame(.repeated, pairs, assuming: true)
-        else { return }
+    }
+
+    private mutating func pairChangedAmounts() {
+        accept(find(by: { Key(number: $0.number, person: $0.person) }, where: { _, _ in true }))
+        // After a regrouping, a customer's day has the id of one of its rows.
+        guard tables.contains(where: \.columns.groupsByDay) else { return }
+        accept(find(by: { Key(person: $0.person) }, where: { counts($1) && stored[$1.index].isOfLayout }))
+    }
+
+    /// Equal rows may be two sales if the rest of their dates differs, as with a second till or a divided day.
+    private mutating func doubtRepeats() {
+        guard !new.isEmpty, pairs.allSatisfy({ !$0.new.isNumbered }) else { return }
+        let added = Dictionary(grouping: new, by: \.time).mapValues(\.count)
+        let lacking = Dictionary(grouping: old.filter(counts), by: \.time).mapValues(\.count)
+        let areFew = Dictionary(grouping: pairs, by: { $0.new.time }).allSatisfy { time, equal in
+            lacking[time, default: 0] >= equal.count && (pairs.count == 1 || added[time, default: 0] >= equal.count)
+        }
+        guard areFew, !conflicts.isSame(.repeated, pairs, assuming: true) else { return }
         new += pairs.map { $0.new }
         pairs = []
     }
 
-    /// A changed zone shifts most of the stored orders in the files' period by the same time.
+    /// A changed zone shifts most of the orders of some days by the same time.
     private mutating func pairShiftedOrders() {
-        func findShifted(_ isShift: (Int64) -> Bool) -> [Pair] {
-            find(
-                by: { Key(number: $0.isNumbered ? $0.number : "", person: $0.person, amount: $0.amount) },
-                where: {
-                    Self.isZoneShift($1.time - $0.time) && isShift($1.time - $0.time) && !stored[$1.index].isLive
-                })
+        func key(_ item: Item) -> Key {
+            Key(number: item.isNumbered ? item.number : "", person: item.person, amount: item.amount)
         }
-        let votes = Dictionary(grouping: findShifted { _ in true }) { $0.old.time - $0.new.time }.mapValues(\.count)
-        guard let shift = votes.max(by: { ($0.value, $0.key) < ($1.value, $1.key) })?.key else { return }
+        func findShifted(by shift: Int64, within tolerance: Int64, step: Int64) -> [Pair] {
+            find(by: key, shift: shift, within: tolerance) { own, other in
+                let gap = other.time - own.time
+                return (gap - shift) % step == 0 && gap != 0 && abs(gap) <= Self.maxZoneShift
+                    && !stored[other.index].isLive
+            }
+        }
+        let nearest = findShifted(by: 0, within: Self.maxZoneShift, step: Order.quarterHour)
+        let votes = Dictionary(grouping: nearest) { $0.old.time - $0.new.time }
+            .map { shift, voters in (Set(voters.map { $0.new.person }).count, voters.count, shift) }
+        guard let (_, _, shift) = votes.max(by: { $0 < $1 }) else { return }
         // Daylight saving time may begin or end in either zone.
-        let found = findShifted { [0, Self.hour, 2 * Self.hour].contains(abs($0 - shift)) }
-        guard found.count * 2 > unpairedCount(shiftedBy: shift) else { return }
-        let isLikely = found.count >= min(3, new.count) || found[0].new.isNumbered
-        guard conflicts.isSame(.zone, found, assuming: isLikely) else { return remove([], found.map { $0.old }) }
+        let found = findShifted(by: shift, within: 2 * Self.hour, step: Self.hour)
+        let (own, others) = (found.map { $0.new }, found.map { $0.old })
+        guard areMostOfTheirDays(own, others) else { return }
+        var isLikely = found.count >= min(3, new.count + pairs.count)
+        if Set(own.map { date($0.time) }).isDisjoint(with: others.map { date($0.time) }) {
+            // Regulars who end one file on Sunday evening may begin the next on Monday morning.
+            let purchases = Dictionary(grouping: new + old, by: key)
+            if own.count(where: { purchases[key($0), default: []].count > 2 }) * 2 > own.count { return }
+            isLikely = Set(own.map(\.amount)).count >= 3
+        }
+        guard conflicts.isSame(.zone, found, assuming: isLikely || own[0].isNumbered) else { return remove([], others) }
         accept(found)
-        // The export time has moved with the orders, so the same file would otherwise seem older.
-        for (own, other) in found {
-            let storedTime = stored[other.index].updatedAt
-            let lead = storedTime - table(of: own).updateTime(ofOrderAt: own.time)
-            if lead <= abs(shift) + 2 * Self.hour { updateTimes[own.index] = storedTime }
+        for (item, other) in found {
+            let time = table(of: item).updateTime(ofOrderAt: item.time)
+            let lead = stored[other.index].updatedAt - time
+            let wasRaised = [-Self.hour, 0, Self.hour].contains { Self.isRaised(by: lead - shift + $0) }
+            guard lead > 0, wasRaised || lead <= abs(shift) + 2 * Self.hour else { continue }
+            let steps = (lead - 1) / Self.raiseStep + 1
+            updateTimes[item.index] = time + steps * Self.raiseStep
         }
     }
 
     /// A changed grouping gives a customer other orders with the same sum on the same day.
     private mutating func pairRegroupedOrders() {
-        guard let sample = new.last, old.contains(where: counts) else { return }
-        let offset = Int64(ledger.orders[sample.index].offsetQuarterHours) * Order.quarterHour
-        func key(_ item: Item) -> Key { Key(person: item.person, time: (item.time + offset) / Self.day) }
+        func key(_ item: Item) -> Key { Key(person: item.person, date: date(item.time)) }
         func sum(_ items: [Item]) -> Int64 { items.reduce(0) { $0 &+ $1.amount } }
         let storedDays = Dictionary(grouping: old.filter(counts), by: key)
         var groups: [(new: [Item], old: [Item])] = []
@@ -109,11 +153,12 @@ struct OrderPairing {
             if own.count != others.count || isRenamed { groups.append((own, others)) }
         }
         groups.sort { $0.new[0].index < $1.new[0].index }
-        let others = groups.flatMap { $0.old }
-        let isLikely =
-            others.count * 2 > unpairedCount(shiftedBy: 0) && others.allSatisfy { stored[$0.index].isOfLayout }
-        guard conflicts.isSame(.grouping, groups.map { ($0.new[0], $0.old[0]) }, assuming: isLikely) else { return }
-        remove(groups.flatMap { $0.new }, others)
+        let (own, others) = (groups.flatMap { $0.new }, groups.flatMap { $0.old })
+        let isLikely = others.allSatisfy { stored[$0.index].isOfLayout }
+        guard areMostOfTheirDays(own, others),
+            conflicts.isSame(.grouping, groups.map { ($0.new[0], $0.old[0]) }, assuming: isLikely)
+        else { return }
+        remove(own, others)
         for group in groups { replace(group.old, by: group.new) }
     }
 
@@ -126,35 +171,44 @@ struct OrderPairing {
         }
         for item in own { updateTimes[item.index] = orders.map(\.updatedAt).max() }
         // If one order goes on under its id, the customer is never without an order, and does not seem to be new.
-        let keptCount = own[0].isNumbered && others[0].isNumbered ? 0 : 1
-        if keptCount == 1 { pairs.append((own[0], others[0])) }
-        new += own.dropFirst(keptCount)
-        replaced += others.dropFirst(keptCount)
+        let byNumber = Dictionary(others.map { ($0.number, $0) }) { first, _ in first }
+        var kept: Pair? = own.compactMap { item in byNumber[item.number].map { (new: item, old: $0) } }.first
+        if kept == nil && !(own[0].isNumbered && others[0].isNumbered) { kept = (own[0], others[0]) }
+        if let kept { pairs.append(kept) }
+        new += own.filter { $0.index != kept?.new.index }
+        replaced += others.filter { $0.index != kept?.old.index }
     }
 
-    private mutating func pairNumbers() {
+    /// `all` are the stored orders, including the paired ones.
+    private mutating func pairNumbers(among all: [Item]) {
+        guard let start = new.map(\.time).min() else { return }
+        let hasFirstNumber = new.contains { Int($0.number) == 1 }
         // An export may have the number of an order that is stored under its id. The ledger of sales joins the two.
         let renamed = find(
-            by: { Key(person: $0.person, amount: $0.amount) },
-            where: {
-                $0.isNumbered && $1.isNumbered && $0.number != $1.number && abs($0.time - $1.time) < 60_000
-            })
+            by: { Key(person: $0.person, amount: $0.amount) }, within: 59_999,
+            where: { $0.isNumbered && $1.isNumbered && $0.number != $1.number })
         remove(renamed.map { $0.new }, [])
         defer { new += renamed.map { $0.new } }
         accept(findNumbers { abs($0.time - $1.time) < Self.day && mayBeOnePerson($0, $1) })
-        let redated = findNumbers { $0.person == $1.person }
-        remove(redated.map { $0.new }, redated.map { $0.old })
-        let reassigned = findNumbers { counts($1) && $0.time == $1.time && $0.amount == $1.amount }
-        remove(reassigned.map { $0.new }, reassigned.map { $0.old })
-        let reused = findNumbers { counts($1) && !$0.person.isEmpty && !isJoinedLater($0) }
-        remove(reused.map { $0.new }, reused.map { $0.old })
+        // A customer's day that begins at another time may be from another till.
+        let days = take(findNumbers { !$0.isNumbered && counts($1) && table(of: $0).columns.groupsByDay })
+        let redated = take(findNumbers { $0.person == $1.person })
+        let reassigned = take(findNumbers { counts($1) && $0.time == $1.time && $0.amount == $1.amount })
+        let reused = take(findNumbers { counts($1) && !$0.person.isEmpty && !isJoinedLater($0) })
+        settle(.repeated, days, assuming: true)
+        let found = reused + reassigned + redated
+        // A till that begins at 1 again may give its regulars the numbers that they had before.
+        let restarts = hasFirstNumber && found.count > 1 && found.allSatisfy { $0.old.time < start }
         // Where most numbers have other buyers, one may also recur with the same buyer or the same amount.
-        if reused.count >= redated.count + reassigned.count {
-            return settle(.number, reused + reassigned + redated, assuming: false)
+        guard restarts || reused.count * 2 >= found.count else {
+            pairs += redated
+            settle(.buyer, reassigned, assuming: true)
+            return settle(.number, reused, assuming: false)
         }
-        pairs += redated
-        settle(.buyer, reassigned, assuming: true)
-        settle(.number, reused, assuming: false)
+        // Ids with a date show that the shop's tills have shared numbers before, so it is not asked every week.
+        let isUsual = found.count > 2 && all.count(where: { counts($0) && $0.id != $0.number }) > 2
+        guard isUsual && conflicts.answers[.number] == nil else { return settle(.number, found, assuming: false) }
+        new += found.map { $0.new }
     }
 
     private mutating func settle(_ kind: OrderConflict.Kind, _ found: [Pair], assuming isLikely: Bool) {
@@ -190,41 +244,64 @@ struct OrderPairing {
                 && (own.person.isEmpty || own.person.contains("@") != other.person.contains("@"))
     }
 
-    /// Returns the number of this layout's stored orders in the period of the files' unpaired ones.
-    private func unpairedCount(shiftedBy shift: Int64) -> Int {
-        guard let first = new.map(\.time).min(), let last = new.map(\.time).max() else { return 0 }
-        return old.count { counts($0) && stored[$0.index].isOfLayout && (first...last).contains($0.time - shift) }
+    /// Returns the number of the day in the files' zone.
+    func date(_ time: Int64) -> Int64 { (time + offset) / Self.day }
+
+    /// Tells a changed reading from a coincidence. One side is enough, because the other may also have a second till's
+    /// orders, or the rest of a day.
+    private func areMostOfTheirDays(_ own: [Item], _ others: [Item]) -> Bool {
+        func isMost(_ part: [Item], of unpaired: [Item]) -> Bool {
+            let dates = part.map { date($0.time) }
+            guard let first = dates.min(), let last = dates.max() else { return false }
+            let all = unpaired.filter { (first...last).contains(date($0.time)) }
+            let (buyers, allBuyers) = (Set(part.map(\.person)), Set(all.map(\.person)))
+            return part.count * 2 > all.count && buyers.count * 2 > allBuyers.count
+        }
+        return isMost(own, of: new.filter { !$0.person.isEmpty }) || isMost(others, of: old.filter(counts))
     }
 
     private func findNumbers(where matches: (Item, Item) -> Bool) -> [Pair] {
-        find(
-            by: { Key(number: $0.number) },
+        let isDaily = tables.map(\.columns.areNumbersReused)
+        return find(
+            by: { Key(number: $0.number) }, within: isDaily.contains(false) ? OrderLedger.maxDateDifference : Self.day,
             where: { own, other in
                 let entry = ledger.orders[own.index]
-                guard abs(own.time - other.time) <= OrderLedger.maxDateDifference, matches(own, other) else {
-                    return false
-                }
-                return !table(of: own).columns.areNumbersReused || entry.day(of: own.time) == entry.day(of: other.time)
+                return matches(own, other)
+                    && (!isDaily[Int(entry.table)] || entry.day(of: own.time) == entry.day(of: other.time))
             })
     }
 
-    /// Gives each of the files' orders the first free stored order that has the same key and `matches`.
-    private func find(by key: (Item) -> Key, where matches: (Item, Item) -> Bool) -> [Pair] {
+    /// Gives each of the files' orders a free stored order that has the same key and `matches`. It takes the one that is
+    /// nearest to the order's time plus `shift`.
+    private func find(
+        by key: (Item) -> Key, shift: Int64 = 0, within tolerance: Int64 = 0, where matches: (Item, Item) -> Bool
+    ) -> [Pair] {
         if new.isEmpty || old.isEmpty { return [] }
-        var free = Dictionary(grouping: old, by: key)
+        // The earliest orders come last, where they are cheap to remove.
+        var free = Dictionary(grouping: old.reversed(), by: key)
         var found: [Pair] = []
-        for item in new {
-            guard let slot = free.index(forKey: key(item)),
-                let position = free.values[slot].firstIndex(where: { matches(item, $0) })
-            else { continue }
-            found.append((item, free.values[slot].remove(at: position)))
+        for item in new.sorted(by: { $0.time < $1.time }) {
+            guard let slot = free.index(forKey: key(item)) else { continue }
+            let time = item.time + shift
+            while let past = free.values[slot].last, past.time < time - tolerance { free.values[slot].removeLast() }
+            var (best, distance) = (Int?.none, tolerance + 1)
+            for position in free.values[slot].indices.suffix(Self.maxCandidates).reversed() {
+                let other = free.values[slot][position]
+                let gap = other.time - time
+                if gap >= distance { break }
+                if abs(gap) < distance && matches(item, other) { (best, distance) = (position, abs(gap)) }
+            }
+            if let best { found.append((item, free.values[slot].remove(at: best))) }
         }
         return found
     }
 
-    private mutating func accept(_ found: [Pair]) {
-        pairs += found
+    private mutating func accept(_ found: [Pair]) { pairs += take(found) }
+
+    /// Hides these orders from the later steps.
+    private mutating func take(_ found: [Pair]) -> [Pair] {
         remove(found.map { $0.new }, found.map { $0.old })
+        return found
     }
 
     private mutating func remove(_ own: [Item], _ others: [Item]) {

@@ -12,12 +12,12 @@ struct SaleMatcher {
     private let ordersByCustomer: [Int32: [Int]]
     /// The orders of earlier imports by id, as indexes into the final orders.
     private var earlierOrders: [String: Int] = [:]
-    /// The number of each final order.
-    private let numbers: [String]
+    /// The ledger indexes of the final orders that have each number.
+    private let ordersByNumber: [String: [Int]]
 
     init(_ ledger: OrderLedger, _ orders: [FinalOrder], _ finalIndexes: [Int32], now: Int64) {
         (self.ledger, self.finalIndexes, self.now) = (ledger, finalIndexes, now)
-        numbers = orders.map { ledger.orders[Int($0.ledgerIndex)].number }
+        ordersByNumber = Dictionary(grouping: orders.map { Int($0.ledgerIndex) }) { ledger.orders[$0].number }
         func id(_ index: Int) -> String { ledger.orders[Int(orders[index].ledgerIndex)].id }
         // Simultaneous orders are sorted by id, because their place in the files says nothing about an earlier import's.
         let sorted = orders.indices.sorted {
@@ -47,8 +47,8 @@ struct SaleMatcher {
         let customer = ledger.orders[Int(refund.order)].customer
         guard ledger.sharedNumbers.contains(refund.original) else {
             // Another till may have used the number in an earlier file.
-            let own = orders(of: customer).filter { numbers[$0] == refund.original }
-            return own.count == 1 ? own[0] : sale(named: refund.original)
+            let own = ordersByNumber[refund.original, default: []].filter { ledger.orders[$0].customer == customer }
+            return own.count == 1 ? Int(finalIndexes[own[0]]) : sale(named: refund.original)
         }
         return ledger.sharedNumbers.refund(refund.original, customers: [customer], at: refund.time) {
             finalIndexes[$0] >= 0
