@@ -25,14 +25,14 @@ def await_state(site: Installation, path: str, wanted: str) -> dict:
     return found
 
 
-def upload(site: Installation, name: str, new_orders: int | None = None) -> None:
-    """The file must raise no question. `new_orders` is the number that the preview must show."""
+def upload(site: Installation, name: str, new_orders: int | None = None, answers: tuple[str, ...] = ()) -> None:
+    """The `answers` must leave no question. `new_orders` is the number that the preview must show."""
     site.report.begin(f"Upload {name}")
     data = (site.folder / name).read_bytes()
     path = "/" + call(site, "", json.dumps({"files": [{"name": name, "size": len(data)}]}).encode())["id"]
     for offset in range(0, len(data), PIECE_BYTES):
         call(site, f"{path}/bytes", data[offset : offset + PIECE_BYTES], file=0, offset=offset)
-    call(site, f"{path}/read", b'{"answers":[]}')
+    call(site, f"{path}/read", json.dumps({"answers": answers}).encode())
     preview = await_state(site, path, "ready")
     site.report.note(preview["result"]["report"])
     shown = preview["result"]["comparison"]["new"]["orders"]

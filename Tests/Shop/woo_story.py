@@ -330,6 +330,19 @@ class Story:
         # The second look at the win-backs finds any that came after the owed ones.
         self.audit.only(win_backs, *TOTALS, problem(None), delivery_checks.requests, win_backs)
 
+    def correct_zone(self) -> None:
+        """A market stall's till has local times and no order numbers. Its file is first read as UTC."""
+        regulars = [person for person in self.ledger.buyers() if person.registered][:3]
+        table = "Customer ID,Date,Amount\n"
+        for person, time in zip(regulars, ["10:07", "11:22", "13:41"], strict=True):
+            person.story.append("bought at the market")
+            self.shop.add_past_sale(person, at(time), "transfer", 18_50)
+            table += f"{person.id},2025-03-11 {time},18.50\n"
+        (self.site.folder / "market.csv").write_text(table)
+        upload(self.site, "market.csv", new_orders=3, answers=("zone=UTC",))
+        upload(self.site, "market.csv", new_orders=0, answers=("zone=Europe/Berlin", "earlier=zone=same"))
+        self.audit.only(*TOTALS)
+
     def upload_wrong_file(self) -> None:
         """The ledger never hears of the suppliers' invoices."""
         day = vendors.stamp(self.site.now() - DAY)
@@ -350,4 +363,5 @@ def tell(site: WooInstallation, options: argparse.Namespace) -> None:
     story.restore()
     story.repair()
     story.upload_wrong_file()
+    story.correct_zone()
     site.report.begin(f"The end: {len(story.ledger.buyers())} buyers, {len(story.ledger.mails)} win-backs")
