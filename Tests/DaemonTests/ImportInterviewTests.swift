@@ -77,6 +77,13 @@ import Testing
         #expect(result.screen.contains("refund    \(refund): 1 row, EUR -4.00"), "\(result.screen)")
     }
 
+    @Test func aVendorsExportNeedsNoConfirmation() throws {
+        let table =
+            "Name,Email,Financial Status,Total,Created at,Lineitem quantity\n#1001,ann@x.de,paid,30.00,2025-09-14,1\n"
+        let result = try interview(table, [], given: ["currency": "EUR"])
+        #expect(result.options != nil && result.screen.isEmpty, "\(result.screen)")
+    }
+
     @Test func aWrongAnswerIsExplainedAndAskedAgain() throws {
         let result = try interview(orders, ["Atlantis", "UTC", "", "$", "cad"])
         #expect(result.options == "--zone UTC --currency CAD")

@@ -106,6 +106,15 @@ import Testing
         #expect(net.contains(warning) && net.contains("lack tax and shipping"))
     }
 
+    @Test func aSumIsNotReplacedByTheGrossTotal() throws {
+        let events = try ImportResults.events(Self.header + sale("€59.90")) {
+            ($0.zone, $0.columns[.amount]) = ("UTC", "N. Revenue (formatted) - Net Sales")
+        }
+        #expect(ImportResults.orders(events) == ["Ann Lee 13.68"])
+    }
+
+    @Test func theLayoutIsKnown() throws { #expect(try read(sale("€59.90")).hasKnownLayout) }
+
     @Test func netSalesCanStillBeChosen() throws {
         let text = Self.header + sale("€59.90 €54.90") + refund("€59.90 €54.90", day: 20)
         let events = try ImportResults.events(text) { ($0.zone, $0.columns[.amount]) = ("UTC", "Net Sales") }

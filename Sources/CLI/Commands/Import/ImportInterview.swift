@@ -35,7 +35,7 @@ struct ImportInterview {
             return ask(question)
         }
         let tables = importer.meanings.filter { !$0.columns.isEmpty || !$0.unreadSums.isEmpty }
-        guard let first = tables.first else { return [:] }
+        guard let first = tables.first, !importer.hasKnownLayout else { return [:] }
         for table in tables { terminal.show("\(table.name): a row's amount is \(table.amount)\n\(table.text)") }
         let columns = tables.flatMap { table in table.columns.map { (table: table, column: $0) } }
         let actions = [("yes", "go on"), ("amount", "use other columns"), ("order", "group the rows differently")]

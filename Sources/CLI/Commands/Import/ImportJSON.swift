@@ -31,6 +31,7 @@ enum ImportJSON {
             json.string("layout", imported.layout?.description)
             json.strings("remember", ImportAnswers.remembered(from: imported))
             json.string("mapping", MappingFile.text(of: imported))
+            json.bool("known_layout", importer.hasKnownLayout)
             json.objects("meaning", importer.meanings) { write(meaning: $0, to: json) }
             json.objects("questions", importer.meaningDoubts.flatMap(\.questions)) { write($0, to: json) }
             json.string("report", report)

@@ -27,7 +27,7 @@ struct AnalyticsExport {
         guard let type, [nil, .orders].contains(choices.role(of: table)) else { return table }
         let readsGross =
             type == Place.customerType && (choices.column(.amount, in: table) ?? Place.total) == Place.total
-            && table.columns[Place.total].text.contains { $0 == "(" || $0 == "（" }
+            && choices.sum(in: table) == nil && table.columns[Place.total].text.contains { $0 == "(" || $0 == "（" }
         var marked = table
         if readsGross { marked = try table.appending(["After refunds"]) { separateAmounts(in: $1) } }
         marked.analytics = AnalyticsExport(customer: type - 1, total: readsGross ? Place.total : nil)

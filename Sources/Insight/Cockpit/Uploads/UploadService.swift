@@ -58,7 +58,7 @@ package struct Upload: Sendable {
     package var answers: [String] = []
     /// Whether they begin with those of an earlier upload.
     package var hasRememberedAnswers = false
-    /// Whether an upload with the same columns was sent before, so that their meaning has been confirmed.
+    /// Whether rfmd knows this export, or an upload with the same columns was sent before.
     package var hasKnownLayout = false
     /// The latest line of progress that `rfmd import --json` has printed, and its result.
     package var progress: [UInt8]?

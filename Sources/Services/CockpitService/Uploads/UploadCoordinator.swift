@@ -193,7 +193,7 @@ final class UploadCoordinator: UploadService {
         (job.running, job.upload.progress, job.changedAt) = (nil, nil, TrustedClock.monotonic())
         job.layout = job.layout ?? result.layout
         let (records, layout) = (self.records, job.layout)
-        job.upload.hasKnownLayout = records.contains { $0.isSent && $0.layout == layout }
+        job.upload.hasKnownLayout = result.hasKnownLayout || records.contains { $0.isSent && $0.layout == layout }
         if exchange(&job.wantsRememberedAnswers, with: false),
             let earlier = records.first(where: { $0.layout == job.layout }), !earlier.answers.isEmpty
         {

@@ -15,6 +15,7 @@ final class UploadImport: Sendable {
         let refusal: String?
         let hasQuestions: Bool
         let layout: String?
+        let hasKnownLayout: Bool
         let answersToRemember: [String]
         let orders: Int
         let counts: (new: Int64, changed: Int64, known: Int64)
@@ -28,6 +29,7 @@ final class UploadImport: Sendable {
             refusal = root.string("type") == "refusal" ? root.string("message") ?? "" : nil
             hasQuestions = root.member("questions")?.element(0) != nil
             layout = root.string("layout")
+            hasKnownLayout = root.member("known_layout")?.asText == "true"
             answersToRemember = root.member("remember")?.children.compactMap(\.text) ?? []
             orders = root.member("orders")?.integer ?? 0
             counts = (count("new"), count("changed"), count("known"))
