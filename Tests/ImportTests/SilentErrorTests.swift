@@ -114,16 +114,16 @@ import Testing
     @Test(arguments: ["Shipping total", "Total Care Shampoo"], [true, false])
     func anItemThatMentionsATotalIsAskedAbout(label: String, hasNumbers: Bool) throws {
         let text = table("Product,Amount", ["Cup,10.00\n,,,\(label),4.00", "Pot,20.00", "Pan,25.00\n,,,Lid,5.00"])
-        func orders(_ answer: String) throws -> [String] {
+        func orders(_ answer: RowMeaning) throws -> [String] {
             let events = try ImportResults.events(text) {
-                $0.nonSaleStatuses = [answer]
+                $0.meanings[ImportChoices.key("Product=\(label)")] = answer
                 if !hasNumbers { $0.columns[.order] = "none" }
             }
             return ImportResults.orders(events)
         }
         #expect(ImportResults.refusal(text).contains("'\(label)' in 'Product' may be a total or an item"))
-        #expect(try orders(Question.emptyList) == ["ann 14.00", "bo 20.00", "cy 30.00"])
-        #expect(try orders(label) == all)
+        #expect(try orders(.sale) == ["ann 14.00", "bo 20.00", "cy 30.00"])
+        #expect(try orders(.nothing) == all)
     }
 
     @Test func aSumOfTheRowsAboveRaisesNoQuestion() throws {

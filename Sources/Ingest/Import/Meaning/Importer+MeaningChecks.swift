@@ -67,14 +67,11 @@ extension Importer {
             StatedMeanings(table, choices).of("0", in: column) == nil
         else { return nil }
         let name = table.uniqueName(of: column)
-        let answers = [RowMeaning.nothing, .sale].map {
-            Question.Choice(name: $0.rawValue, detail: $0.detail, options: ["meaning": $0.entry(name, "0")])
-        }
-        let question = Question(option: "meaning", text: "What does a row with 0 in '\(name)' mean?", choices: answers)
+        let question = Question.meaning(of: "0", in: name, table: table.name, among: [.nothing, .sale])
         return Refusal(
             "\(table.name): \(zeros) of \(orders.count) orders have 0 in '\(name)', and may be visits without a "
                 + "purchase. Choose with \(question.advice)",
-            asking: [question.about(table, column: name, example: "0")])
+            asking: [question])
     }
 
     private func checkDays(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Refusal? {

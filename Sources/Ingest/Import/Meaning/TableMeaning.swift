@@ -51,16 +51,24 @@ package struct TableMeaning {
     }
 
     package func question(about value: Value, in column: Column) -> Question {
-        let choices = RowMeaning.allCases.map {
-            Question.Choice(
-                name: $0.rawValue, detail: $0.detail, options: ["meaning": $0.entry(column.name, value.text)])
+        .meaning(of: value.text, in: column.name, table: name, figures: value.figures)
+    }
+}
+
+extension Question {
+    static func meaning(
+        of value: String, in column: String, table: String, figures: String? = nil,
+        among meanings: [RowMeaning] = RowMeaning.allCases
+    ) -> Question {
+        let choices = meanings.map {
+            Choice(name: $0.rawValue, detail: $0.detail, options: ["meaning": $0.entry(column, value)])
         }
+        let (subject, note) = (value.isEmpty ? "an empty cell" : "'\(value)'", figures.map { " (\($0))" } ?? "")
         // The option goes on to name the value, because a refusal keeps one question for each option.
         var question = Question(
-            option: "meaning \(column.name)=\(value.text)",
-            text: "What does '\(value.label)' in '\(column.name)' mean (\(value.figures))?", choices: choices,
-            table: name)
-        (question.column, question.example) = (column.name, value.text)
+            option: "meaning \(column)=\(value)", text: "What does \(subject) in '\(column)' mean\(note)?",
+            choices: choices, table: table)
+        (question.column, question.example) = (column, value)
         return question
     }
 }

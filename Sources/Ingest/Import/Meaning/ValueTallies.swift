@@ -28,8 +28,12 @@ final class ValueTallies {
         for column in table.columns.indices where columns.refundTable == nil && !columns.amounts.contains(column) {
             let (name, profile) = (table.columns[column], table.profiles[column])
             let isFree = !used.contains(column) && !name.hasAny([.phone, .email, .time]) && !profile.isEmail
+            // A meaning for one product or one customer must not put all the others into the report.
+            let isStated =
+                meanings.namesSales(in: column)
+                || meanings.columns.contains(column) && profile.valueCounts.count <= Self.maxShortValues
             let isStatus =
-                (columns.statuses + meanings.columns).contains(column) || column == direction
+                columns.statuses.contains(column) || isStated || column == direction
                 || isFree && profile.filledRows > 0 && table.givesKindOfEntry(column)
             let isShort = (1...Self.maxShortValues).contains(profile.valueCounts.count) && !profile.isMostlyDistinct
             let varies = profile.valueCounts.count > 1 || profile.filledRows < profile.rows

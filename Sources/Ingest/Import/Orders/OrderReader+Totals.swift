@@ -3,39 +3,27 @@
 import Tables
 
 extension OrderReader {
-    /// Returns true if such a row is a total. Otherwise marks it as an item, and keeps its label for a question.
+    /// Returns true if such a row is a total. Otherwise marks it as an item, and asks unless the user has said so.
     func isTotalAmongItems(_ row: Row, _ values: inout RowValues) -> Bool {
         guard values.time == nil, let product = columns.product, let lastOrder, let amount = values.amount, amount != 0,
             columns.orderKey.map({ row[$0].isEmpty }) ?? true, matches(values.customer, lastOrder),
             (0..<row.count).first(where: { !row[$0].isEmpty }) == product, row.isTotalRow
         else { return false }
-        let (label, order) = (row.text(product), ledger.orders[lastOrder])
-        if amount == order.amount.sum || sectionStarts.contains(runningTotal &- amount)
-            || nonSaleStatuses.contains(ColumnName.normalised(label))
-        {
+        let stated = meanings.of(row, product)
+        let isSum = amount == ledger.orders[lastOrder].amount.sum || sectionStarts.contains(runningTotal &- amount)
+        if stated == .nothing || stated == nil && isSum {
             sectionStarts.insert(runningTotal)
             return true
         }
-        if doubtfulTotals.count < OrderReader.maxUnknownStatuses { doubtfulTotals.insert(label) }
         values.isFurtherItem = true
-        return false
-    }
-
-    func askAboutTotals() {
-        guard let product = columns.product, !doubtfulTotals.isEmpty,
-            !nonSaleStatuses.contains(ColumnName.normalised(Question.emptyList))
-        else { return }
-        let labels = doubtfulTotals.sorted()
+        guard stated == nil, doubtfulTotals.count < OrderReader.maxUnknownStatuses else { return false }
+        let (label, name) = (row.text(product), table.uniqueName(of: product))
+        let question = Question.meaning(of: label, in: name, table: table.name, among: [.nothing, .sale])
+        doubtfulTotals.insert(label)
         refusals.add(
             Refusal(
-                "\(table.name): '\(labels[0])' in '\(table.columns[product].text)' may be a total or an item of the order "
-                    + "above it. List the totals, as in --no-sales \(labels.joined(separator: ",").shellQuoted). If the "
-                    + "others are items, put \(Question.emptyList) in that list. \(Question.unknownStatusesCount)",
-                asking: [
-                    .values(
-                        "no-sales", "Which of these rows are totals, and not items that the customer paid for?",
-                        labels.map { ($0, "") }
-                    ).about(table, column: table.columns[product].text)
-                ]))
+                "\(table.name): '\(label)' in '\(name)' may be a total or an item of the order above it: choose with "
+                    + question.advice, asking: [question]))
+        return false
     }
 }

@@ -125,7 +125,6 @@ final class OrderReader {
             ledger.orders[index].customer = ledger.customer(name)
         }
         askAboutRemarks()
-        askAboutTotals()
         for (column, words) in unknownStatuses.sorted(by: { $0.key < $1.key }) {
             refusals.add(
                 columns.refundTable == nil
