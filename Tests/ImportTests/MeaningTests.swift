@@ -55,6 +55,9 @@ import Testing
             2025-03-17,bo,Credit Note,1,,5.00
             """
         #expect(try orders(text, [], [.amount: "Debit Amount"]) == ["ann 30.00", "bo 20.00 -5.00"])
+        let (renamed, paid) = (text.replacing("Type", with: "Xyzzy"), text.replacing("Credit Note", with: "Abono"))
+        #expect(try orders(renamed, [], [.amount: "Debit Amount"]) == ["ann 30.00", "bo 20.00 -5.00"])
+        #expect(try orders(paid, [], [.amount: "Debit Amount"]) == ["ann 30.00", "bo 20.00"])
     }
 
     @Test(
@@ -95,6 +98,7 @@ import Testing
             "Order,Date,Customer,Total,Discount %,Discount amount\n1,2025-03-14,ann,80.00,25,20.00\n2,2025-03-15,bo,9.00,0,0.00\n"
         #expect(ImportResults.refusal(text).contains("--amount 'Total - Discount amount' or --amount 'Total'"))
         #expect(try orders(text, [], [.amount: "Total - Discount amount"]) == ["ann 60.00", "bo 9.00"])
+        #expect(try orders(text, [], [.amount: "Total − Discount amount"]) == ["ann 60.00", "bo 9.00"])
         #expect(try read(text.replacing("80.00", with: "60.00")).summary.contains("    Discount amount: 20.00\n"))
     }
 
@@ -104,7 +108,7 @@ import Testing
         #expect(try orders(text, [], [.amount: "Total+Add-on"]) == ["ann 32.00", "bo 9.00"])
     }
 
-    @Test(arguments: [("Dr", "Cr"), ("Cr", "Dr")])
+    @Test(arguments: [("Dr", "Cr"), ("Cr", "Dr"), ("DR", "CR"), ("Dr.", "Cr.")])
     func theRarerSideOfALedgerIsNegative(sale: String, refund: String) throws {
         let rows = [
             "3,2025-03-16,bo,5.00 \(refund)", "2,2025-03-15,bo,20.00 \(sale)", "1,2025-03-14,ann,30.00 \(sale)",
@@ -136,6 +140,31 @@ import Testing
         let rows = "1,2025-03-14,ann,30.00,21.00\n2,2025-03-15,bo,20.00,14.00\n3,2025-03-16,cy,9.00,9.00\n"
         let importer = try read("Order,Date,Customer,Total,\(name)\n" + rows, [], [.amount: "Total"])
         #expect(importer.doubts.isEmpty)
+    }
+
+    @Test func aDayBookInOtherWordsIsDoubtedToo() throws {
+        let renamed = book.replacing("Vch Type", with: "Xyzzy").replacing("Sales,", with: "GST Sales,")
+        #expect(ImportResults.refusal(renamed).contains("--meaning 'Xyzzy=Payment=nothing'"))
+        let unknown = book.replacing("Sales Order", with: "Plugh").replacing("Payment", with: "Plugh")
+        #expect(try read(unknown).doubts.last?.contains("--meaning 'Vch Type=Plugh=nothing'") == true)
+    }
+
+    @Test(arguments: [("Returned", "kept", "returned"), ("Refund", "no refund", "full refund")])
+    func aRefundInOtherWordsIsAskedAbout(name: String, no: String, yes: String) throws {
+        let rows = "1,2025-03-14,ann,30.00,\(no)\n2,2025-03-15,bo,9.00,\(yes)\n3,2025-03-16,cy,7.00,\(no)\n"
+        let (text, answer) = ("Order,Date,Customer,Total,\(name)\n" + rows, "\(name)=\(yes)=refunded")
+        #expect(ImportResults.refusal(text).contains("--meaning '\(answer)'"))
+        #expect(try orders(text, [answer]) == ["ann 30.00", "bo 9.00 -9.00", "cy 7.00"])
+    }
+
+    @Test func theStatusShowsAnUnpaidRestOfAnyName() throws {
+        let text = """
+            Order,Date,Customer,Total,Xyzzy,Status
+            1,2025-03-14,ann,30.00,21.00,partially paid
+            2,2025-03-15,bo,20.00,14.00,partially paid
+            3,2025-03-16,cy,9.00,9.00,unpaid
+            """
+        #expect(try read(text).doubts.isEmpty)
     }
 
     @Test func aCommaIsNoCustomer() throws {

@@ -82,7 +82,9 @@ package struct ImportChoices: Sendable {
     /// Returns the columns of an option such as `--amount 'Net + Tax - Discount'`. A name may contain these signs too, so
     /// the longest one wins.
     func sum(in table: Table) -> Columns.Amount? {
-        guard let requested = columns[.amount], requested.contains(where: { "+-".contains($0) }) else { return nil }
+        guard let requested = columns[.amount]?.replacing("−", with: "-"),
+            requested.contains(where: { "+-".contains($0) })
+        else { return nil }
         let names = table.columns.map { Self.key($0.text) }
         var (rest, plus, minus) = (Substring("+" + Self.key(requested)), [Int](), [Int]())
         while let sign = rest.popFirst() {

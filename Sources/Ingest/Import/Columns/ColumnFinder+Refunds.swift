@@ -40,10 +40,7 @@ extension ColumnFinder {
 
     /// Returns true for a column such as `Refunded` with the values `refunded` and `not refunded`, which is a status.
     func saysWhetherRefunded(_ column: Int) -> Bool {
-        let (name, profile) = (names[column], profiles[column])
-        let isNamed =
-            name.concepts.subtracting([.order, .item, .laterEvent]) == .returned && !name.isHypothetical
-            && !name.hasUnknownWord
+        let (isNamed, profile) = (names[column].isPlainRefund, profiles[column])
         guard isSpecified(.refunded) ? column == userColumn(for: .refunded) : isNamed, profile.isMostlyFilled else {
             return false
         }
@@ -167,5 +164,13 @@ extension ColumnFinder {
         guard let remaining = columns.remaining else { return }
         let hasUnrefundedTotal = table.sample.contains { $0[remaining] == $0[amount] && $0[amount].hasNonzeroDigit }
         columns.zeroMeansNoRefund = !hasUnrefundedTotal
+    }
+}
+
+extension ColumnName {
+    /// True for a name such as `Refunded`, but not for `Refundable` or `Refund reason`.
+    var isPlainRefund: Bool {
+        concepts.subtracting([.order, .item, .laterEvent]) == .returned && !isHypothetical && !hasUnknownWord
+            && !isReason
     }
 }

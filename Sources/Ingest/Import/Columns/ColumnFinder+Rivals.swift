@@ -161,7 +161,11 @@ extension ColumnFinder {
         if columns.discounts.isEmpty && discounts.contains(where: { equals(other, amount, less: $0) }) {
             return .strong
         }
-        let isClear = equal.count * 50 >= filled.count || name.has(.discount)
+        // The unpaid rest has no gap either, but only in the orders that are not paid at all.
+        let isRest = equal.allSatisfy { row in
+            columns.statuses.contains { [.open, .gone].contains(StatusWords.meaning(table.sample[row][$0])) }
+        }
+        let isClear = equal.count * 50 >= filled.count && !isRest || name.has(.discount)
         // A column that is seldom more than half of the amount is a part of it, such as a deposit or a unit price.
         guard isClear || name.has(.paid), !names[amount].has(.paid),
             lower.count(where: { reduced[$0] * 2 > full[$0] + 0.02 }) * 3 >= lower.count

@@ -21,7 +21,10 @@ extension Importer {
         var doubts: [Refusal?] = []
         let byTable = Dictionary(grouping: reportedOrders.orders) { Int(ledger.orders[Int($0.ledgerIndex)].table) }
         for (index, parsed) in tables.enumerated() {
-            for column in meanings[index].columns { doubts.append(checkKinds(in: column, meanings[index], parsed)) }
+            for column in meanings[index].columns {
+                doubts.append(checkKinds(in: column, meanings[index], parsed))
+                refuseCountedRefunds(in: column, meanings[index], parsed)
+            }
             guard let orders = byTable[index], orders.count >= Self.minDoubtedOrders else { continue }
             doubts.append(checkZeros(orders, parsed) ?? checkDays(orders, parsed))
         }
@@ -38,11 +41,16 @@ extension Importer {
         let open = column.values.filter { $0.beginsOrders && stated.of($0.text, in: column.index) == nil }
         let sales = open.map(\.text).filter(StatusWords.namesSale)
         let others = open.map(\.text).filter { !sales.contains($0) }
-        // Beside invoices, a payment counts only if its customer has none, and may then be a cash sale.
-        let hasInvoices = parsed.columns.statuses.contains(column.index) && sales.contains(where: StatusWords.isInvoice)
-        let isWrong = others.contains { StatusWords.isBookkeeping($0) || StatusWords.isPayment($0) && !hasInvoices }
+        let isRead = parsed.columns.statuses.contains(column.index)
+        // Beside invoices, a payment counts only if its customer has none. Outside a day book, it may be a cash sale.
+        let isDayBook = column.values.contains { StatusWords.isBookkeeping($0.text) }
+        let mayBeCash = isRead && !isDayBook && sales.contains(where: StatusWords.isInvoice)
+        let isWrong = others.contains { StatusWords.isBookkeeping($0) || StatusWords.isPayment($0) && !mayBeCash }
         let stops = stated.namesSales(in: column.index) ? !open.isEmpty : !sales.isEmpty && isWrong
-        guard stops || !sales.isEmpty && others.contains(where: StatusWords.isDocumentType) else { return nil }
+        // Nobody has been asked about the unknown values of a column that is not read.
+        let isUnasked = !isRead && !(parsed.table.rows is AccountRows) && sales.contains(where: StatusWords.isSaleEntry)
+        let isDoubtful = others.contains { StatusWords.isDocumentType($0) || isUnasked && !$0.isEmpty }
+        guard stops || !sales.isEmpty && isDoubtful else { return nil }
         let entries = (sales + others).map { value -> String in
             let other: RowMeaning = StatusWords.meaningOfEntry(value) == .refund ? .refund : .nothing
             return (sales.contains(value) ? RowMeaning.sale : other).entry(column.name, value)
@@ -55,6 +63,24 @@ extension Importer {
             asking: open.map { meaning.question(about: $0, in: column) })
         if stops { refusals.add(doubt) }
         return doubt
+    }
+
+    /// Asks about an unread column such as `Returned`, if it calls orders refunded and no other column has refunds.
+    private func refuseCountedRefunds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) {
+        let roles = parsed.columns
+        guard parsed.table.columns[column.index].isPlainRefund, !roles.statuses.contains(column.index),
+            !parsed.reportsRefunds, roles.isReturned ?? roles.remaining == nil, !choices.isDeclaredAbsent(.refunded)
+        else { return }
+        let stated = StatedMeanings(parsed.table, choices)
+        for value in column.values where value.meaning == .sale && stated.of(value.text, in: column.index) == nil {
+            guard [.returned, .refund].contains(StatusWords.meaning(value.text)) else { continue }
+            let question = Question.meaning(
+                of: value.text, in: column.name, table: meaning.name, among: [.refunded, .refund, .sale])
+            refusals.add(
+                Refusal(
+                    "\(meaning.name): '\(value.text)' in '\(column.name)' (\(value.figures)) would count in full: "
+                        + "choose with \(question.advice)", asking: [question]))
+        }
     }
 
     private func checkZeros(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Refusal? {

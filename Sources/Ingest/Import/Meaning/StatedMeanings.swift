@@ -122,9 +122,13 @@ extension Table {
         let (name, values) = (columns[column], profiles[column].valueCounts.keys)
         guard values.count < ColumnProfile.maxDistinctValues, !name.hasAny([.item, .paid, .customer, .shipping])
         else { return false }
-        return name.isType
-            || !name.has(.status) && values.count <= 20 && profiles[column].isMostlyFilled
-                && values.contains { StatusWords.isSaleEntry($0) || StatusWords.isInvoice($0) }
+        if name.isType { return true }
+        guard values.count <= 20, profiles[column].isMostlyFilled else { return false }
+        // A day book's own entries show this even under a name for a status, such as `Belegart`.
+        if values.contains(where: StatusWords.isBookkeeping) && !values.contains(where: StatusWords.isCancelled) {
+            return values.contains(where: StatusWords.namesSale)
+        }
+        return !name.has(.status) && values.contains { StatusWords.isSaleEntry($0) || StatusWords.isInvoice($0) }
     }
 }
 

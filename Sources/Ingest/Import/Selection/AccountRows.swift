@@ -11,6 +11,7 @@ final class AccountRows: RowSource {
     private let bill: PaymentBill?
     private let statuses: [Int]
     private let typeColumns: [Int]
+    private let kindColumns: [Int]
     private let moneyColumns: [Int]
     private var isInSummary = false
     /// The columns whose roles follow from the layout.
@@ -31,6 +32,7 @@ final class AccountRows: RowSource {
         namesOrders = table.columns.contains { $0.has(.order) }
         statuses = table.columns.indices.filter { table.columns[$0].has(.status) }
         typeColumns = table.columns.indices.filter { table.columns[$0].isType }
+        kindColumns = table.columns.indices.filter { table.givesKindOfEntry($0) }
         moneyColumns = table.columns.indices.filter { table.columns[$0].hasAny(.money) }
         roles = (bill?.roles ?? [:]).filter { $0.key == .amount || table.profiles[$0.value].filledRows > 0 }
         // A price is left to the usual rules, which multiply it by the quantity.
@@ -77,7 +79,12 @@ final class AccountRows: RowSource {
     }
 
     private func isCreditNote(_ row: Row) -> Bool {
-        typeColumns.contains { meanings.of(row, $0) == nil && StatusWords.meaningOfEntry(row.text($0)) == .refund }
+        kindColumns.contains { column in
+            let kind = row.text(column)
+            // On the credit side of a ledger, `Abono` is any payment.
+            return meanings.of(row, column) == nil && StatusWords.meaningOfEntry(kind) == .refund
+                && kind.lowercased() != "abono"
+        }
     }
 
     /// Returns whether a row of spending pays a customer back. A status such as `已全额退款` or `Refunded` instead describes a

@@ -8,11 +8,12 @@ final class LedgerSides {
 
     /// Returns nil if the cell is not such an amount.
     func number(_ cell: UnsafeRawBufferPointer, row: Int, column: Int, isNumber: Bool) -> [UInt8]? {
-        guard cell.count > 3, cell.last == UInt8(ascii: "r"), cell[0] &- 0x30 < 10 else { return nil }
-        let isDebit = cell.suffix(3).elementsEqual(" Dr".utf8)
+        let end = cell.last == UInt8(ascii: ".") ? cell.count - 1 : cell.count
+        guard end > 3, cell[end - 1] | 0x20 == UInt8(ascii: "r"), cell[0] &- 0x30 < 10 else { return nil }
+        let side = String(decoding: cell[(end - 3)..<end], as: UTF8.self).lowercased()
         // In a text without debits, `Cr` may stand for crore.
-        let isCredit = cell.suffix(3).elementsEqual(" Cr".utf8) && (isNumber || hasDebits)
-        let digits = UnsafeRawBufferPointer(rebasing: cell.dropLast(3))
+        let (isDebit, isCredit) = (side == " dr", side == " cr" && (isNumber || hasDebits))
+        let digits = UnsafeRawBufferPointer(rebasing: cell[..<(end - 3)])
         guard isDebit || isCredit, CellAmount.shape(digits) != nil else { return nil }
         var count = columns[column] ?? (lastRow: 0, excessOfDebits: 0)
         if row > count.lastRow { count = (row, count.excessOfDebits + (isDebit ? 1 : -1)) }
