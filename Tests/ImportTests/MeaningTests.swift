@@ -167,6 +167,15 @@ import Testing
         #expect(try read(text).doubts.isEmpty)
     }
 
+    @Test func aListOfCustomersWithNamesakesIsLeftOut() throws {
+        let people = (1...4).map { "\($0),Ana,Paz,2023-01-1\($0),-58.\($0)1\n" }.joined()
+        let importer = try Importer.read(tables: [
+            "ventas": "id_venta,fecha,id_cliente,total\n100,2025-03-14,1,10.50\n",
+            "clientes": "ID,Nombre,Apellido,Fecha_Alta,X\n" + people,
+        ])
+        #expect(importer.total == "EUR 10.50" && importer.skippedTables.count == 1)
+    }
+
     @Test func aCommaIsNoCustomer() throws {
         #expect(try orders("Date,Customer ID,Total\n2025-03-14,C1,30.00\n2025-03-15,\", \",9.00\n") == ["C1 30.00"])
     }

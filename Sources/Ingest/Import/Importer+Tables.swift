@@ -132,6 +132,10 @@ extension Importer {
         }
         if isBesideOrders || skipped.kind != .unclear { return nil }
         if !table.orderTables.isEmpty { return refusal }
+        // Namesakes keep a table such as `clientes.csv` from having one row for each customer.
+        let title = ColumnName(Table.distinctiveWords(of: table.ownName).joined(separator: " "))
+        let mentionsSales = table.columns.contains { $0.hasAny([.order, .invoice, .transaction]) }
+        if title.concepts == .customer && !title.hasUnknownWord && !mentionsSales { return nil }
         let hasTime = zip(table.columns, table.profiles).contains { $0.has(.time) || $1.isTime }
         let hasMoney = !table.plausibleAmounts.isEmpty || table.columns.contains { $0.hasAny([.amount, .total]) }
         let hasBuyer = table.columns.contains { $0.hasAny([.customer, .email]) }
