@@ -176,6 +176,12 @@ import Testing
         #expect(importer.total == "EUR 10.50" && importer.skippedTables.count == 1)
     }
 
+    @Test func aRefundedAmountBeatsTheWord() throws {
+        let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
+        let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows
+        #expect(try orders(text) == ["ann 30.00", "bo 9.00 -4.00"])
+    }
+
     @Test func aCommaIsNoCustomer() throws {
         #expect(try orders("Date,Customer ID,Total\n2025-03-14,C1,30.00\n2025-03-15,\", \",9.00\n") == ["C1 30.00"])
     }

@@ -46,7 +46,9 @@ extension ColumnFinder {
                 readLedgerColumn(column, &columns)
                 continue
             }
-            if isDeliveryStatus(column) || saysWhetherRefunded(column) {
+            // Beside the refunded amounts, the word "refunded" does not mean a full refund.
+            let lacksRefunds = columns.refunded ?? columns.refundList ?? columns.remaining == nil
+            if isDeliveryStatus(column) || lacksRefunds && saysWhetherRefunded(column) {
                 addDeliveryStatus(column, &columns)
                 continue
             }

@@ -69,7 +69,8 @@ extension Importer {
     private func refuseCountedRefunds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) {
         let roles = parsed.columns
         guard parsed.table.columns[column.index].isPlainRefund, !roles.statuses.contains(column.index),
-            !parsed.reportsRefunds, roles.isReturned ?? roles.remaining == nil, !choices.isDeclaredAbsent(.refunded)
+            !parsed.reportsRefunds, roles.isReturned ?? roles.remaining == nil, !choices.isDeclaredAbsent(.refunded),
+            !tables.contains(where: { $0.table.listsRefunds })
         else { return }
         let stated = StatedMeanings(parsed.table, choices)
         for value in column.values where value.meaning == .sale && stated.of(value.text, in: column.index) == nil {
