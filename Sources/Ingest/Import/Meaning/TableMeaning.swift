@@ -51,7 +51,9 @@ package struct TableMeaning {
     }
 
     package func question(about value: Value, in column: Column) -> Question {
-        .meaning(of: value.text, in: column.name, table: name, figures: value.figures)
+        var question = Question.meaning(of: value.text, in: column.name, table: name, figures: value.figures)
+        question.facts = ["rows": String(value.rows), "total": value.total]
+        return question
     }
 }
 
