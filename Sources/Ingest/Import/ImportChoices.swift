@@ -65,7 +65,9 @@ package struct ImportChoices: Sendable {
         for entry in list.split(separator: ",") {
             let earlier = consentValues.updateValue(meaning, forKey: ImportChoices.consentKey(String(entry)))
             if let earlier, earlier != meaning {
-                throw Refusal("'\(entry)' is listed under both --\(earlier.rawValue) and --\(meaning.rawValue)")
+                throw Refusal(
+                    FileProblem(.answers, cell: String(entry)),
+                    "'\(entry)' is listed under both --\(earlier.rawValue) and --\(meaning.rawValue)")
             }
         }
     }
@@ -141,6 +143,7 @@ package struct ImportChoices: Sendable {
         let hint = Spelling.nearest(requested, among: all).map { "; did you mean '\($0)'?" } ?? "."
         let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
         throw Refusal(
+            FileProblem(.answers, column: requested),
             "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) The columns are \(all.joined(separator: ", "))",
             asking: [.column(role, in: first)])
     }

@@ -340,6 +340,7 @@ extension Importer {
             option: "sales", text: "The files do not say how much was refunded. Should these orders count in full?",
             choices: [Question.Choice(name: "yes", detail: "count them in full", options: ["sales": sales])])
         return Refusal(
+            FileProblem(.refunds, parsed.table.name, row: Int(order.row)),
             "\(finalOrders.partlyReturned.count.counted("order was", "orders were")) partly refunded by an unknown amount, as in row \(order.row) of \(parsed.table.name). "
                 + "Export the orders with a refund column, or count them in full by passing --sales \(sales.shellQuoted)",
             asking: sales.isEmpty ? [] : [question.about(parsed.table)])

@@ -14,6 +14,8 @@ extension Importer {
                 unreadable.rows * 100 > unreadable.checkedRows * Importer.maxUnreadablePercent
             {
                 throw Refusal(
+                    FileProblem(
+                        .cell, name, row: cell.row, column: parsed.table.columns[cell.column].text, cell: cell.text),
                     "\(name): \(unreadable.rows) of \(unreadable.checkedRows) rows cannot be read, such as '\(cell.text)' in "
                         + "'\(parsed.table.columns[cell.column].text)', row \(cell.row). Correct these cells, or export again. If that is "
                         + "the wrong column, choose another one with --amount COLUMN or --time COLUMN",
@@ -21,6 +23,7 @@ extension Importer {
             }
             if let share = describeMajority(leftOutAs: [.noAmount, .noTime], index, atLeast: 2) {
                 throw Refusal(
+                    FileProblem(.columns, name),
                     "\(name): \(share). \(describeChosenColumns(parsed)). Fill in the missing values, or choose other "
                         + "columns with --amount COLUMN and --time COLUMN",
                     asking: [.column(.amount, in: parsed.table), .column(.time, in: parsed.table)])
@@ -38,6 +41,7 @@ extension Importer {
                 continue
             }
             throw Refusal(
+                FileProblem(.refunds, parsed.table.name),
                 "\(parsed.table.name): \(share). \(describeChosenColumns(parsed)). Pass --amount COLUMN and --time COLUMN "
                     + "to confirm these columns or to choose different ones",
                 asking: [.column(.amount, in: parsed.table), .column(.time, in: parsed.table)])

@@ -38,6 +38,7 @@ extension Importer {
                 guard let dot = name.lastIndex(of: "."), Table.meansRefunds(String(name[..<dot])) else { continue }
                 let question = choices.question(about: name, labelled: name, among: [.ignored])
                 throw Refusal(
+                    FileProblem(.format, name),
                     "\(part). It seems to list refunds. To leave it out, pass \(question.advice)", asking: [question])
             }
         }

@@ -86,7 +86,9 @@ extension Importer {
                     ? objection(
                         to: skipped, isBesideOrders: tables.contains { $0.file == file && $0.columns != nil },
                         isBesideJoin: tables.contains { !$0.table.orderTables.isEmpty })
-                    : Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions)
+                    : Refusal(
+                        FileProblem(.columns, table.name), "\(table.name): \(skipped.reason)", asking: skipped.questions
+                    )
                 guard let refusal else {
                     skipped.rows = try table.countRows()
                     skippedTables.append(skipped)
@@ -112,6 +114,7 @@ extension Importer {
         let question = choices.question(
             about: file.shortName, labelled: file.shortName, among: isAlone ? [] : [.ignored])
         return Refusal(
+            FileProblem(.columns, file.shortName),
             "\(file.shortName): no header row with order columns was found. Export the orders as CSV or XLSX, with a header "
                 + "row that names the customer, time and amount columns\(isAlone ? "" : ", or pass \(question.advice)")",
             asking: [question])
@@ -123,7 +126,8 @@ extension Importer {
         let table = skipped.table
         let finder = ColumnFinder(table: table, choices: choices, refusals: Refusals())
         if table.isQuotationOrCartTable || table.lentColumn != nil { return nil }
-        let refusal = Refusal("\(table.name): \(skipped.reason)", asking: skipped.questions)
+        let refusal = Refusal(
+            FileProblem(.columns, table.name), "\(table.name): \(skipped.reason)", asking: skipped.questions)
         if choices.role(of: table) == .orders { return refusal }
         let namesOrders = !finder.orderReferences.isEmpty && skipped.kind != .customers
         if namesOrders && finder.mayListRefunds {
@@ -144,6 +148,7 @@ extension Importer {
         let isUnrelated = !namesOrders && !mayBeSales
         let isDetail = !hasBuyer && (isBesideJoin || namesOrders && (!hasMoney || finder.listsPayments))
         if isUnrelated || isDetail || isBesideJoin && !hasTime && !hasMoney { return nil }
-        return choices.refusal(table, skipped.reason, or: [.orders] + (hasMoney ? [.refunds] : []) + [.ignored])
+        return choices.refusal(
+            table, skipped.reason, or: [.orders] + (hasMoney ? [.refunds] : []) + [.ignored], kind: .columns)
     }
 }

@@ -8,9 +8,10 @@ extension Question {
         Question(option: "currency", text: "What currency are the amounts in?", suggestion: suggestion)
     }
 
-    func about(_ table: Table, column: String? = nil, example: String? = nil) -> Question {
+    func about(_ table: Table, column: String? = nil, example: String? = nil, kind: String? = nil) -> Question {
         var question = self
         (question.table, question.column, question.example) = (table.name, column, example)
+        if let kind { question.facts["kind"] = kind }
         return question
     }
 

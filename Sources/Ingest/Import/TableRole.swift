@@ -62,10 +62,14 @@ extension ImportChoices {
     }
 
     /// Returns a refusal that asks which of the `roles` a table has. `columns` offers further choices before them.
-    func refusal(_ table: Table, _ problem: String, or roles: [TableRole], columns: Question? = nil) -> Refusal {
+    func refusal(
+        _ table: Table, _ problem: String, or roles: [TableRole], columns: Question? = nil,
+        kind: FileProblem.Kind = .refunds
+    ) -> Refusal {
         let roles = question(about: table.ownName, labelled: table.name, among: roles)
         var question = columns ?? roles.about(table)
         if columns != nil { question.choices += roles.choices }
-        return Refusal("\(table.name): \(problem). Pass \(question.advice)", asking: [question])
+        return Refusal(
+            FileProblem(kind, table.name), "\(table.name): \(problem). Pass \(question.advice)", asking: [question])
     }
 }

@@ -28,7 +28,7 @@ package struct Question: Equatable, Sendable {
     package var suggestion: String?
     /// The table, the column and the cell that the text names, so that a page can word it in another language.
     package var table, column, example: String?
-    /// Further values that the text names, for the same purpose.
+    /// Further values that the text names, for the same purpose. `kind` tells the questions of one option apart.
     package var facts: [String: String] = [:]
 
     package init(option: String, text: String, choices: [Choice] = [], suggestion: String? = nil, table: String? = nil)

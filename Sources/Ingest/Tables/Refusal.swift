@@ -1,17 +1,41 @@
 // The error that stops an import. Its message tells the user what is wrong, where, and how to fix it.
 
+/// What is wrong with a file, and where. The page words each kind in its own language, and never shows a message.
+package struct FileProblem: Equatable, Sendable {
+    /// Problems share a kind if they have the same remedy. The page's catalogues have it under `fault.KIND`.
+    package enum Kind: String, Sendable {
+        case format, damaged, size, quotes, columns, cell, digits, swapped, currency, cents, duplicate
+        case join, overlap, refunds, empty, answers, rate
+    }
+
+    package let kind: Kind
+    package let table, column, cell: String?
+    package let row: Int?
+
+    package init(_ kind: Kind, _ table: String? = nil, row: Int? = nil, column: String? = nil, cell: String? = nil) {
+        (self.kind, self.table, self.row, self.column, self.cell) = (kind, table, row, column, cell)
+    }
+}
+
 package struct Refusal: Error, Equatable {
     package var message: String
     /// The questions to ask the user. Each answer sets a command-line option that helps to resolve the error. The list
     /// is empty if no option helps.
     package var questions: [Question] = []
+    /// The list is empty if the questions say everything, or if only an administrator can help.
+    package var problems: [FileProblem] = []
 
-    package init(_ message: String) { self.message = message }
+    package init(_ problem: FileProblem, _ message: String, asking questions: [Question] = []) {
+        self.init(message, asking: questions)
+        problems = [problem]
+    }
 
     /// Creates a refusal with questions. A multiple-choice question without choices is dropped, because it cannot be
     /// answered. The time zone and the currency are entered as free text, so they need no choices.
-    package init(_ message: String, asking questions: [Question]) {
+    package init(_ message: String, asking questions: [Question] = []) {
         self.message = message
+        // A message that begins with an option refuses that option's value.
+        if message.hasPrefix("--") { problems = [FileProblem(.answers)] }
         self.questions = questions.filter { !$0.choices.isEmpty || ["zone", "currency"].contains($0.option) }
     }
 }
@@ -26,6 +50,7 @@ package final class Refusals {
 
     private var messages: [String] = []
     private var questions: [Question] = []
+    private var problems: [FileProblem] = []
     private var options: Set<Option> = []
 
     package init() {}
@@ -37,6 +62,7 @@ package final class Refusals {
         let refusal = refusal()
         if messages.contains(refusal.message) { return }
         messages.append(refusal.message)
+        for problem in refusal.problems where !problems.contains(problem) { problems.append(problem) }
         for question in refusal.questions
         where !questions.contains(where: { question.takesList ? $0 == question : $0.option == question.option }) {
             questions.append(question)
@@ -55,10 +81,10 @@ package final class Refusals {
     /// Throws all refusals as one, if there are any.
     package func throwIfAny() throws(Refusal) {
         guard let first = messages.first else { return }
-        if messages.count == 1 { throw Refusal(first, asking: questions) }
-        throw Refusal(
-            messages.reduce("\(messages.count) problems must be resolved first:") { "\($0)\n- \($1)" },
-            asking: questions)
+        let list = messages.reduce("\(messages.count) problems must be resolved first:") { "\($0)\n- \($1)" }
+        var refusal = Refusal(messages.count == 1 ? first : list, asking: questions)
+        refusal.problems = problems
+        throw refusal
     }
 }
 

@@ -34,6 +34,7 @@ struct ImportAnswers {
             }
             guard parts.count == 2, Self.names.contains(parts[0]) else {
                 throw Refusal(
+                    FileProblem(.answers, cell: text),
                     "\(source): '\(text)' is not NAME=VALUE with one of these names: \(Self.names.joined(separator: ", "))"
                 )
             }

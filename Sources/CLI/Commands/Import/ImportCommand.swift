@@ -194,7 +194,8 @@ enum ImportCommand {
 
     static func requireSendable(_ importer: Importer, _ configuration: Configuration, _ layout: Digest? = nil) throws {
         if let currency = importer.currencies.first(where: { !configuration.supportsCurrency($0) }) {
-            throw TextFailure(text: "nothing was sent: \(currency) needs a rate in money.rates")
+            let message = "nothing was sent: \(currency) needs a rate in money.rates"
+            throw ImportedFiles.Refused(refusal: Refusal(FileProblem(.rate, cell: currency), message), layout: layout)
         }
         guard var undecided = importer.pendingDecision else { return }
         undecided.message = "nothing was sent: \(undecided.message)"

@@ -21,6 +21,13 @@ enum ImportJSON {
             if let mapping = refused.mapping { json.string("suggested_mapping", mapping) }
             if let report = refused.report { json.string("report", report) }
             json.objects("questions", refused.refusal.questions) { write($0, to: json) }
+            json.objects("problems", refused.refusal.problems) { problem in
+                json.string("kind", problem.kind.rawValue)
+                json.string("table", problem.table)
+                json.number("row", problem.row.map { Int64($0) })
+                json.string("column", problem.column)
+                json.string("cell", problem.cell)
+            }
         }
     }
 

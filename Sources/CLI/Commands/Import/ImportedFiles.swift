@@ -133,7 +133,9 @@ struct ImportedFiles {
             if importer.isEmpty {
                 invocation.printImportReport(importer.report)
                 let reason = "no row is a usable order; the report lists the rows that were left out, and why"
-                throw Refused(refusal: Refusal(reason + importer.emptyHint), layout: layout, report: importer.report)
+                throw Refused(
+                    refusal: Refusal(FileProblem(.empty), reason + importer.emptyHint), layout: layout,
+                    report: importer.report)
             }
             let imported = ImportedFiles(
                 importer: importer, options: options, invocation: answered, answers: answers, layout: layout)

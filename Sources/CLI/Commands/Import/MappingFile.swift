@@ -29,13 +29,13 @@ struct MappingFile {
 
     private mutating func add(_ file: DiskFile) throws(Refusal) {
         guard file.size <= Limits.uploadAnswerBytes else {
-            throw Refusal("\(file.shortName) is too large for a mapping")
+            throw Refusal(FileProblem(.answers, file.shortName), "\(file.shortName) is too large for a mapping")
         }
         try add(file.firstBytes(file.size), file.shortName)
     }
 
     private mutating func add(_ bytes: [UInt8], _ name: String) throws(Refusal) {
-        if bytes.contains(0) { throw Refusal("\(name) is not a text in UTF-8") }
+        if bytes.contains(0) { throw Refusal(FileProblem(.answers, name), "\(name) is not a text in UTF-8") }
         let text = String(decoding: bytes, as: UTF8.self).trimmingPrefix("\u{FEFF}")
         for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             let parts = line.split(separator: "=", maxSplits: 1).map {

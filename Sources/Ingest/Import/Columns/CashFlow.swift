@@ -72,7 +72,7 @@ struct CashFlow {
                 sides.map { ($0, "") } + [(sides.joined(separator: ","), "all of them")])
             doubt = Refusal(
                 "\(table.name): '\(name.text)' may tell sales from the shop's own spending: choose the sales with \(question.advice)",
-                asking: [question])
+                asking: [question.about(table, column: name.text, kind: "spending")])
         }
         // If every other row has a direction, a row without one moves money between the shop's own accounts.
         if words.count == all.count, words.values.contains(.income), stated.of("", in: column) == nil {

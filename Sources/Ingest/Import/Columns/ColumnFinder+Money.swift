@@ -338,6 +338,7 @@ extension ColumnFinder {
             let row = table.sample.first(where: { CellCurrency.codes($0[column])?.contains(code) == false })
         else { return }
         throw Refusal(
+            FileProblem(.currency, table.name, column: names[column].text, cell: row[column]),
             "\(table.name): '\(row[column])' in '\(names[column].text)' contradicts --currency \(code). If that column gives "
                 + "the currency of '\(amount.text)', pass --currency-column \(names[column].text.shellQuoted). Otherwise pass --currency-column none",
             asking: [.column(.currency, in: table)])

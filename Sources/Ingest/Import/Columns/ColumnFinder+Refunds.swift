@@ -109,6 +109,7 @@ extension ColumnFinder {
         }
         guard let column = rates.first(where: { !statistics.contains($0) }) else { return }
         throw Refusal(
+            FileProblem(.refunds, table.name, column: names[column].text),
             "\(table.name): '\(names[column].text)' gives refunds in per cent, but only amounts can be subtracted. Add a "
                 + "column 'Refunded amount', or pass --refunded none to ignore these percentages",
             asking: [.column(.refunded, in: table, among: [])])

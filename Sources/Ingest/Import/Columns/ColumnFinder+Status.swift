@@ -12,7 +12,9 @@ extension ColumnFinder {
             let columnsWithSales = names.indices.filter { hasValue($0, among: choices.saleStatuses) }
             guard let chosen = columnsWithSales.first(where: { names[$0].has(.status) }) ?? columnsWithSales.first
             else {
-                throw Refusal("\(table.name): --sales: no column has the value '\(choices.saleStatuses[0])'")
+                throw Refusal(
+                    FileProblem(.answers, table.name, cell: choices.saleStatuses[0]),
+                    "\(table.name): --sales: no column has the value '\(choices.saleStatuses[0])'")
             }
             (columns.statuses, columns.salesOptionColumn) = ([chosen], chosen)
             if isPaymentStatus(chosen) { columns.paymentStatuses.insert(chosen) }

@@ -6,7 +6,9 @@ extension ColumnFinder {
     func orderTimes() throws(Refusal) -> [Int] {
         if let chosen = userColumn(for: .time) {
             guard profiles[chosen].times + profiles[chosen].serialTimes > 0 else {
-                throw Refusal("\(table.name): --time: \(lackOfDates(in: chosen))", asking: [.column(.time, in: table)])
+                throw Refusal(
+                    FileProblem(.cell, table.name, column: names[chosen].text),
+                    "\(table.name): --time: \(lackOfDates(in: chosen))", asking: [.column(.time, in: table)])
             }
             return [chosen]
         }
@@ -27,6 +29,7 @@ extension ColumnFinder {
         let (time, scores) = (columns.times[0], timeScores)
         if !names[time].has(.time), names[time].hasAny([.quantity, .price, .total, .email]) {
             throw Refusal(
+                FileProblem(.columns, table.name, column: names[time].text),
                 "\(table.name): '\(names[time].text)' unexpectedly contains dates, such as '\(profiles[time].example)'. Check that the headers in row \(table.headerRow) line up with "
                     + "their columns. If it is the order date, pass --time \(quoted(time))",
                 asking: [.column(.time, in: table)])

@@ -55,6 +55,7 @@ struct TableEvidence {
 
     private func truncationRefusal(_ column: Int, _ example: (text: String, row: Int)) -> Refusal {
         Refusal(
+            FileProblem(.digits, table.name, row: example.row, cell: example.text),
             "\(table.name): a spreadsheet truncated the numbers in '\(table.columns[column].text)', such as '\(example.text)' in row "
                 + "\(example.row): different numbers now look the same, and the lost digits cannot be recovered. In the original file, save the column "
                 + "as text, or export again and import that file without opening it in a spreadsheet. If another column has intact numbers, pass "
@@ -71,6 +72,7 @@ struct TableEvidence {
     func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
         if table.format.hasPrefix("XLS"), choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
             throw Refusal(
+                FileProblem(.swapped, table.name, row: row, cell: text),
                 "\(table.name): a spreadsheet swapped days and months in '\(table.columns[column].text)': it converted the values that are still valid when swapped into "
                     + "dates, but left '\(text)' in row \(row) as text. Export again and import that file without opening it in a spreadsheet. If "
                     + "the dates are correct after all, pass --dates dmy or --dates mdy",

@@ -7,7 +7,7 @@ extension Question {
         var question = values(
             "order", "What is one order in \(table)?",
             [(ImportChoices.customerDay, "a customer's rows of one day"), ("none", "each row")])
-        question.table = table
+        (question.table, question.facts) = (table, ["kind": "grouping"])
         return question
     }
 }

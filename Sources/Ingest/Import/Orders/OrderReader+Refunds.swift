@@ -71,7 +71,7 @@ extension OrderReader {
                 .values(
                     "no-sales", "Which values of '\(name)' in \(table.name) mean that no money went back?",
                     words.map { ($0, "") }
-                ).about(table, column: name)
+                ).about(table, column: name, kind: "refunds")
             ])
     }
 

@@ -16,6 +16,7 @@ extension Importer {
         if listsPayments && (joinResult.count >= count || choices.overlap == .proven) { return }
         let advice = listsPayments ? overlapAdvice : advice(forOrdersIn: pair)
         throw Refusal(
+            FileProblem(.overlap, "\(one.name) + \(other.name)"),
             "\(one.name) and \(other.name) seem to list the same sales under different numbers: \(reason). If so, \(advice). If they are "
                 + "different sales, add --overlap none",
             asking: [

@@ -35,6 +35,7 @@ final class OrderRows {
                     first.begin(0, from: rows[earlier], width: names.count)
                     if mayHaveLines && orderColumns.allSatisfy({ first[$0].elementsEqual(row[$0]) }) { continue }
                     throw Refusal(
+                        FileProblem(.duplicate, table.name, row: row.number, cell: number),
                         "\(table.name), row \(row.number): an earlier row also has the order number '\(number)', so its items cannot be "
                             + "assigned. Keep one row per order, or put each export with its items in a folder of its own"
                     )
@@ -106,6 +107,7 @@ final class JoinedRows: RowSource {
         }
         if hasMatch { return }
         throw Refusal(
+            FileProblem(.join, items.name, column: items.columns[key].text),
             "\(items.name): none of the order numbers in '\(items.columns[key].text)', such as '\(items.profiles[key].example)', is in "
                 + "\(orders.name). Export both for the same period, or name the column that they share with --order COLUMN"
         )

@@ -40,6 +40,7 @@ extension Table {
             let earlier = cells.updateValue(values.map { (row.text($0), row.isNumber($0)) }, forKey: id)
             if let earlier, earlier.map(\.0) != values.map(row.text) {
                 throw Refusal(
+                    FileProblem(.duplicate, name, row: row.number, cell: id),
                     "\(name), row \(row.number): an earlier row also has the \(subject) '\(id)'. Keep one of them")
             }
         }

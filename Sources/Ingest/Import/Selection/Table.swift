@@ -232,6 +232,7 @@ extension Table {
         for source in sources { try source.refuseSplitCells(hasCents: hasCents) }
         guard let splitRow = hasCents ? splitRows.withCents : splitRows.withoutCents else { return }
         throw Refusal(
+            FileProblem(.quotes, name, row: splitRow),
             "\(name): line \(splitRow) has more cells than the header, so its amount may be misread. Put quotes around "
                 + "each cell that contains a comma, as in \"5,50\", or give every column a name")
     }

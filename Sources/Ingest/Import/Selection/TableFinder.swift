@@ -42,7 +42,7 @@ struct TableFinder {
     private func contents(of file: any ImportFile, as source: TableFile) throws(Refusal) -> Contents {
         switch try FileFormat(of: file, named: source.name) {
         case .empty:
-            guard depth > 0 else { throw Refusal("\(source.name) is empty") }
+            guard depth > 0 else { throw Refusal(FileProblem(.columns, source.name), "\(source.name) is empty") }
             return Contents()
         case .text: return try delimitedContents(file, as: source)
         case .gzip: return try inside(source).contents(of: Gzip.unpack(file, as: source.name, limit), as: source)
@@ -62,7 +62,9 @@ struct TableFinder {
     /// Returns the finder for the files in an archive.
     private func inside(_ archive: TableFile) throws(Refusal) -> TableFinder {
         guard depth < TableFinder.maxDepth else {
-            throw Refusal("\(archive.name) is packed more than \(TableFinder.maxDepth) times: unpack it first")
+            throw Refusal(
+                FileProblem(.format, archive.name),
+                "\(archive.name) is packed more than \(TableFinder.maxDepth) times: unpack it first")
         }
         return TableFinder(mayListCustomers: mayListCustomers, limit: limit, depth: depth + 1)
     }
@@ -81,6 +83,7 @@ struct TableFinder {
                 return Contents(unread: ["\(source.name): no columns were found"], lacksDates: true)
             }
             throw Refusal(
+                FileProblem(.format, source.name),
                 "\(source.name): no columns were found: the file must have commas, semicolons or tabs between its "
                     + "cells, or be an Excel workbook")
         }
@@ -147,7 +150,7 @@ struct TableFinder {
     private func contents(of archive: ZipArchive, as source: TableFile) throws(Refusal) -> Contents {
         let names = archive.names
         for (part, advice) in FileFormat.foreignArchives where names.contains(where: { $0.hasSuffix(part) }) {
-            throw Refusal("\(source.name) is \(advice)")
+            throw Refusal(FileProblem(.format, source.name), "\(source.name) is \(advice)")
         }
         let selection = FileSelection(names)
         var all = Contents(unread: selection.unread.map { FileSelection.note(unread: "\(source.name): \($0)") })
@@ -159,6 +162,7 @@ struct TableFinder {
         }
         if all.tables.isEmpty, depth == 1 {
             throw Refusal(
+                FileProblem(.format, source.name),
                 "\(source.name) is a zip archive with no workbook or CSV file that has a header row: unpack it and import only the file with the orders"
             )
         }

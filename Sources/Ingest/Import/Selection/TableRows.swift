@@ -49,6 +49,7 @@ final class TableRows: RowSource {
             }
             if parts.count > maxParts {
                 throw Refusal(
+                    FileProblem(.columns, best.name, row: row.number),
                     "\(best.name), row \(row.number): the columns have changed \(maxParts) times. Save the parts as separate "
                         + "files, or give them the same columns")
             }

@@ -53,6 +53,7 @@ extension TableSelection {
     private func refuseRivals(_ tables: [Table], as subject: String) throws(Refusal) {
         guard let other = tables.first(where: { !$0.hasSameColumns(tables[0]) }) else { return }
         throw Refusal(
+            FileProblem(.overlap, "\(tables[0].name) + \(other.name)"),
             "both \(tables[0].name) and \(other.name) could list \(subject), and their columns differ: name only the "
                 + "files to join, or the sheets with --sheet NAME,NAME")
     }

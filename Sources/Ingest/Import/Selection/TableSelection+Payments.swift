@@ -16,7 +16,7 @@ extension TableSelection {
         throw choices.refusal(
             table,
             "'\(table.columns[column].text)' has only whole numbers, such as \(table.profiles[column].example), which may be cents",
-            or: [.paymentsInCents, .payments])
+            or: [.paymentsInCents, .payments], kind: .cents)
     }
 
     /// Sorts tables by their latest date. Without dates, a later file counts as newer.
@@ -50,6 +50,6 @@ extension TableSelection {
         throw choices.refusal(
             table,
             "row \(row) equals a row in another table of payments, and no id or date shows whether it is the same payment. "
-                + "If the table has further payments, put all payments into one table", or: [.ignored])
+                + "If the table has further payments, put all payments into one table", or: [.ignored], kind: .overlap)
     }
 }

@@ -20,7 +20,7 @@ extension TableSelection {
             if let other = closest.dropFirst().first?.list.table {
                 throw choices.refusal(
                     other, "both this table and \(list.table.name) could give the prices for \(sales.table.name)",
-                    or: [.ignored])
+                    or: [.ignored], kind: .overlap)
             }
             let details = list.names.indices.filter { column in
                 let name = list.names[column]

@@ -90,6 +90,7 @@ final class MoneyParser {
         if let column, lastCurrency < 0, !row[column].isEmpty, !StatusWords.isPlaceholder(row.text(column)) {
             guard let codes = CellCurrency.codes(row.text(column)) else {
                 throw Refusal(
+                    FileProblem(.currency, table.name, row: row.number, cell: row.text(column)),
                     "\(cell(column)) is not a known currency: replace it with a currency code, such as EUR. If the column "
                         + "does not contain the currency of the amounts, pass --currency-column none",
                     asking: [.column(.currency, in: table)])
@@ -108,6 +109,7 @@ final class MoneyParser {
             && table.profiles[amountColumn].variety.allSatisfy { $0.hasSuffix(symbol) }
         if isColumnFormat { return }
         throw Refusal(
+            FileProblem(.currency, table.name, row: row.number, cell: row.text(column)),
             "\(cell(amountColumn)) contradicts '\(row.text(column))' in '\(table.columns[column].text)': correct one of them. "
                 + "If that currency belongs to another amount, choose it with --amount, or pass --currency-column none")
     }

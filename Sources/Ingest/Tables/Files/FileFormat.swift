@@ -16,11 +16,11 @@ package enum FileFormat {
             return
         }
         if has("ustar\0", at: 257) || has("ustar  \0", at: 257) {
-            throw Refusal("\(name) is a tar archive: \(FileFormat.unpack)")
+            throw Refusal(FileProblem(.format, name), "\(name) is a tar archive: \(FileFormat.unpack)")
         }
         let foreign = FileFormat.foreign.first { $0.signatures.contains { has($0) } }
         if let advice = foreign?.advice ?? FileFormat.database(bytes) ?? FileFormat.markup(bytes) {
-            throw Refusal("\(name) is \(advice)")
+            throw Refusal(FileProblem(.format, name), "\(name) is \(advice)")
         }
         self = bytes.count < 1 << 16 && bytes.allSatisfy { $0 <= 0x20 } ? .empty : .text
     }

@@ -6,7 +6,9 @@ package enum Gzip {
         -> TemporaryFile
     {
         let (unpacked, meter) = (try TemporaryFile(file.name), UnpackLimit.Meter(limit, name))
-        let damaged = Refusal("\(name) is damaged, or was not downloaded completely: download or pack it again")
+        let damaged = Refusal(
+            FileProblem(.damaged, name),
+            "\(name) is damaged, or was not downloaded completely: download or pack it again")
         // zlib needs the stream to keep its address.
         let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
         stream.initialize(to: z_stream())

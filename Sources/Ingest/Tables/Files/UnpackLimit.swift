@@ -24,6 +24,7 @@ package final class UnpackLimit {
                 let bytes = limit.maxBytes
                 let amount = bytes % (1 << 20) == 0 ? "\(bytes >> 20) MiB" : "\(bytes) bytes"
                 throw Refusal(
+                    FileProblem(.size, fileName),
                     "\(fileName) is too large when unpacked: the files of one import may have \(amount) in all. "
                         + "Export a shorter period, or import fewer files at a time")
             }

@@ -23,7 +23,8 @@ package final class ZipArchive {
         guard let source, let archive = zip_open_from_source(source, ZIP_RDONLY, &zipError) else {
             let reason = String(cString: zip_error_strerror(&zipError))
             if let source { zip_source_free(source) }
-            throw Refusal("\(name) is damaged, or was not downloaded completely: \(reason)")
+            throw Refusal(
+                FileProblem(.damaged, name), "\(name) is damaged, or was not downloaded completely: \(reason)")
         }
         self.archive = archive
     }
@@ -76,6 +77,7 @@ package final class ZipEntry: ImportFile {
         size = Int(clamping: status.size)
         if status.encryption_method != ZIP_EM_NONE {
             throw Refusal(
+                FileProblem(.format, archive.fileName),
                 "\(archive.fileName) is an encrypted zip archive: unpack it with its password, and import the files in it"
             )
         }
@@ -91,6 +93,7 @@ package final class ZipEntry: ImportFile {
         file = zip_fopen_index(archive.archive, index, 0)
         if file == nil {
             throw Refusal(
+                FileProblem(.format, archive.fileName),
                 "\(archive.fileName): '\(name)' in the archive cannot be unpacked: \(String(cString: zip_strerror(archive.archive))). Unpack the archive with another program, and import the files in it"
             )
         }
@@ -111,7 +114,9 @@ package final class ZipEntry: ImportFile {
     private func readNext(_ buffer: UnsafeMutableRawBufferPointer) throws(Refusal) -> Int {
         let count = zip_fread(file, buffer.baseAddress, zip_uint64_t(buffer.count))
         guard count >= 0 else {
-            throw Refusal("\(archive.fileName): '\(name)' in the archive is damaged: download or save the file again")
+            throw Refusal(
+                FileProblem(.damaged, archive.fileName),
+                "\(archive.fileName): '\(name)' in the archive is damaged: download or save the file again")
         }
         offset += Int(count)
         try meter.reach(offset)

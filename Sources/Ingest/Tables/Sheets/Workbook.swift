@@ -25,6 +25,7 @@ package final class Workbook {
         if let entry = try archive.entry("xl/sharedStrings.xml") { try XMLReader.read(entry, sharedStrings) }
         if sharedStrings.isTooLong {
             throw Refusal(
+                FileProblem(.size),
                 "the workbook holds more than \(Limits.importSharedBytes) bytes of text: save the sheet with the orders as CSV"
             )
         }

@@ -89,7 +89,9 @@ final class XMLReader {
         offset += count
         let bytes = buffer.baseAddress?.assumingMemoryBound(to: CChar.self)
         guard let parser, XML_Parse(parser, bytes, Int32(count), count == 0 ? 1 : 0) == XML_STATUS_OK else {
-            throw Refusal("'\(file.name)' in the workbook is damaged: open it in a spreadsheet and save it again")
+            throw Refusal(
+                FileProblem(.damaged),
+                "'\(file.name)' in the workbook is damaged: open it in a spreadsheet and save it again")
         }
         return count > 0
     }

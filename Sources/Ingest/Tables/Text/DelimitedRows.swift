@@ -59,6 +59,7 @@ package final class DelimitedRows: RowSource {
             row.endCell()
             if row.count > Limits.importColumns {
                 throw Refusal(
+                    FileProblem(.format, name, row: row.number),
                     "\(name): line \(row.number) has more than \(Limits.importColumns) cells: this is not a table")
             }
             guard let terminator = try peek() else { return row }
@@ -96,6 +97,7 @@ package final class DelimitedRows: RowSource {
             if end < rest.endIndex { return }
             if row.pendingByteCount > Limits.importCellBytes {
                 throw Refusal(
+                    FileProblem(.format, name, row: row.number),
                     "\(name): line \(row.number): a cell is longer than \(Limits.importCellBytes) bytes: this is not a table"
                 )
             }
@@ -160,6 +162,7 @@ package final class DelimitedRows: RowSource {
 
     private func unclosedQuote(in line: Int, _ extent: String) -> Refusal {
         Refusal(
+            FileProblem(.quotes, name, row: line),
             "\(name): line \(line): a quote (\") is not closed \(extent): close it, or double it if it is part of the text"
         )
     }

@@ -27,6 +27,7 @@ package final class TextStream {
         guard let opened, Int(bitPattern: opened) != -1 else {
             (converter, output) = (nil, nil)
             throw Refusal(
+                FileProblem(.format, file.name),
                 "'\(file.name)' is encoded as \(name), which this system cannot read: save it as UTF-8")
         }
         converter = opened

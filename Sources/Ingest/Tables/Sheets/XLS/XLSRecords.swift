@@ -48,6 +48,7 @@ struct XLSRecords {
 
     static func damaged(_ fileName: String) -> Refusal {
         Refusal(
+            FileProblem(.damaged, fileName),
             "\(fileName) is damaged, or was not downloaded completely: export it again, or \(FileFormat.saveAsXLSX)")
     }
 
@@ -83,7 +84,9 @@ struct XLSRecords {
         let length = try number(lengthWidth)
         guard isUnicode else {
             if let text = codePage?.decode(try bytes(length)) { return text }
-            throw Refusal("\(fileName) does not state the encoding of its text correctly: \(FileFormat.saveAsXLSX)")
+            throw Refusal(
+                FileProblem(.format, fileName),
+                "\(fileName) does not state the encoding of its text correctly: \(FileFormat.saveAsXLSX)")
         }
         if length == 0, remaining == 0 { return "" }
         let flags = try number(1)

@@ -59,7 +59,9 @@ struct XLSRepair {
         if input.start == 0 { input.isUnicode = version == 0x600 }
         if isSheet {
             guard sheets.count < Self.maxSheets else {
-                throw Refusal("\(input.fileName) has more than \(Self.maxSheets) sheets: \(FileFormat.saveAsXLSX)")
+                throw Refusal(
+                    FileProblem(.format, input.fileName),
+                    "\(input.fileName) has more than \(Self.maxSheets) sheets: \(FileFormat.saveAsXLSX)")
             }
             sheets.append(Sheet(name: sheetNames.removeValue(forKey: input.start) ?? "Sheet\(sheets.count + 1)"))
         }

@@ -18,7 +18,9 @@ package final class XLSWorkbook {
     }
 
     static func encrypted(_ name: String) -> Refusal {
-        Refusal("\(name) is an encrypted workbook: \(FileFormat.saveAsXLSX), without a password")
+        Refusal(
+            FileProblem(.format, name), "\(name) is an encrypted workbook: \(FileFormat.saveAsXLSX), without a password"
+        )
     }
 
     private static func records(in file: any ImportFile, _ name: String) throws(Refusal) -> [UInt8] {
@@ -29,12 +31,16 @@ package final class XLSWorkbook {
         guard let container = CompoundFile(bytes) else { throw XLSRecords.damaged(name) }
         if let stream = container.stream("workbook") ?? container.stream("book") { return stream }
         if container.stream("encryptedpackage") != nil { throw encrypted(name) }
-        throw Refusal("\(name) is an Office document, but not a workbook: save its table as XLSX or CSV")
+        throw Refusal(
+            FileProblem(.format, name),
+            "\(name) is an Office document, but not a workbook: save its table as XLSX or CSV")
     }
 
     private init(_ repair: XLSRepair, _ name: String) throws(Refusal) {
         (sheets, styles) = (repair.sheets, repair.styles)
-        let unreadable = Refusal("\(name) is too large or damaged for an .xls workbook: \(FileFormat.saveAsXLSX)")
+        let unreadable = Refusal(
+            FileProblem(.format, name), "\(name) is too large or damaged for an .xls workbook: \(FileFormat.saveAsXLSX)"
+        )
         guard let bytes = CompoundFile.holding(workbook: repair.workbook) else { throw unreadable }
         let file = try TemporaryFile(name)
         try bytes.withUnsafeBytes { bytes in Result { () throws(Refusal) in try file.append(bytes) } }.get()
