@@ -32,13 +32,14 @@ export function knownReason(message) {
 /** @type {(problem?: Object) => ?string} The remedy, if the server refused the Host or Origin header. */
 export const addressAdvice = problem => (problem?.refused_header ? t(`refusal.${problem.refused_header}`) : null);
 
-/** @type {(error: Error) => string} A Refusal without words of its own keeps the server's, for the administrator. */
-export function explained({ status, problem, message, isPassing }) {
+/** @type {(error: Error, quotesServer?: boolean) => string} A Refusal without words of its own may quote the server's. */
+export function explained({ status, problem, message, isPassing }, quotesServer = true) {
   if (!problem) return message;
   if (status === 0) return t('unanswered');
   if (problem.refused_header) return addressAdvice(problem);
   if (problem.author) return t('edit.conflict', { name: authorName(problem.author) });
-  const general = key => t(key) + t('aside', { x: problem.field ? `${problem.field}: ${message}` : message });
+  const quotation = t('aside', { x: problem.field ? `${problem.field}: ${message}` : message }),
+    general = key => t(key) + (quotesServer ? quotation : '');
   // In a rule's text, the server's suggestion for a misspelt name says the most.
   if (problem.offset !== undefined && PHRASES.missing.test(message)) return general('rule.refused');
   const kind = STATUSES[status] ?? (isPassing ? 'busy' : 'value');

@@ -34,6 +34,10 @@ export function doubtNotice(lastUpload) {
   );
 }
 
+/** @type {(label: ?string) => ?string} Removes the English words from a label such as `a.xlsx, sheet 'May'`. */
+export const tableName = label =>
+  label?.replace(/, sheet '(.*?)'(?=$|, | \+ )/g, ' › $1').replace(/, from row (\d+)/g, (_, x) => ` › ${t('fault.at.row', { x })}`);
+
 // The import's doubts have no codes, so they are recognised by their wording. The import report has them in full.
 const DOUBTS = {
   discount: /^'(?<name>.+?)' looks like '.+' after a discount/,
@@ -43,6 +47,9 @@ const DOUBTS = {
   overlap: /the buyer, the amount and the time of an order/,
   buyer: /^All orders have the same customer|^No customer has a second order/,
   names: /has no customer ids or email addresses/,
+  percent: /^'(?<name>.+?)' is not subtracted/,
+  meaning: /has entries that may not be sales|may be visits without a/,
+  grouping: /rows share their customer and day/,
 };
 
 /** @type {(text: string) => string} */
@@ -71,7 +78,7 @@ export function totalCard({ total, warnings, rivals }, choose) {
   return card(
     { title: t('reading.total', { total: totalMoney(total) }), kind: 'reading' },
     h('p', {}, t('reading.total.note')),
-    warnings.map(text => h('p', { class: 'warning', title: text }, icon('alert'), doubt(text))),
+    warnings.map(text => h('p', { class: 'warning' }, icon('alert'), doubt(text))),
     rivals.length ? table(columns, rivals, { caption: t('reading.rival'), kind: 'plain' }) : null,
   );
 }
@@ -96,8 +103,8 @@ function columnsCard({ name, columns }) {
     { head: t('reading.names'), cell: list },
   ];
   return card(
-    { title: t('reading.columns'), note: name, kind: 'reading' },
-    table(heads, found, { caption: name, kind: 'plain' }),
+    { title: t('reading.columns'), note: tableName(name), kind: 'reading' },
+    table(heads, found, { caption: tableName(name), kind: 'plain' }),
   );
 }
 
@@ -105,7 +112,7 @@ function columnsCard({ name, columns }) {
 export const cellCards = ({ order, tables }) => [order && orderCard(order), tables.map(columnsCard)];
 
 /** @type {(report: string, note?: string) => HTMLElement} The report as the terminal shows it. */
-export const reportCard = (report, note) =>
+const reportCard = (report, note) =>
   card({ title: t('report'), note, kind: 'report' }, h('pre', { lang: 'en', tabindex: 0 }, report));
 
 /** @returns {HTMLElement} The Operations view for files. */

@@ -1,6 +1,8 @@
 // What an upload's files contain and what they would change, shown before the manager confirms.
-import { h, t, icon, card, table, clock, day, dated, exactMoney, num, DAY } from './ui.js';
-import { cellCards, reportCard, totalCard } from './source.js';
+import { h, t, icon, card, table, clock, day, dated, exactMoney, totalMoney, num, DAY } from './ui.js';
+import { cellCards, totalCard } from './source.js';
+import { folded } from './upload-meaning.js';
+import { downloadButton, reportButton } from './upload-problems.js';
 
 /** @typedef {{orders: number, amount: string}} Part Some of the orders, and their sum after refunds. */
 
@@ -35,6 +37,26 @@ function comparisonCard(comparison) {
   );
 }
 
+/** @type {(upload: Object, read: (answers: string[]) => void) => ?HTMLElement} The orders that the files no longer list. */
+export function missingCard({ result, answers }, read) {
+  const { orders: n, examples, is_cancelled: isCancelled, answers_to_cancel: toCancel } = result.missing;
+  if (!n) return null;
+  const title = t('contents.missing', { n }),
+    onclick = () => read(isCancelled ? answers.filter(answer => !toCancel.includes(answer)) : [...answers, ...toCancel]);
+  const columns = [
+    { head: t('role.order'), cell: order => h('bdi', {}, order.order_id) },
+    { head: t('role.customer'), cell: order => h('bdi', {}, order.customer_id) },
+    { head: t('role.time'), cell: order => day(order.time) },
+    { head: t('role.amount'), num: true, cell: order => totalMoney(`${order.currency} ${order.amount}`) },
+  ];
+  return card(
+    { title, kind: 'reading missing-orders' },
+    h('p', { class: 'warning' }, t(isCancelled ? 'contents.missing.cancelled' : 'contents.missing.note')),
+    table(columns, examples, { caption: title, kind: 'plain' }),
+    h('button', { class: 'button', onclick }, t(isCancelled ? 'contents.missing.keep' : 'contents.missing.cancel', { n })),
+  );
+}
+
 /** @type {(result: Object, choose: (answers: string[]) => void) => Array} `choose` reads with a rival's amount. */
 export function preview(result, choose) {
   const { orders, customers, first_order: first, last_order: last, rows, rows_left_out: leftOut } = result,
@@ -49,6 +71,7 @@ export function preview(result, choose) {
     leftOut > 0 && t('contents.left', { n: leftOut, all: rows }),
   ];
   return [
+    comparison.is_unfamiliar && caution(t('contents.unfamiliar')),
     reading.doubts_amount && caution(t('contents.doubt')),
     comparison.has_gap && caution(t('contents.gap', { a: day(comparison.known_until), b: dated(first) })),
     isLate && caution(t('contents.late')),
@@ -59,11 +82,8 @@ export function preview(result, choose) {
   ];
 }
 
-/** @type {(result: {reading: Object, report: string}) => HTMLElement} */
-export const readingDetails = ({ reading, report }) =>
-  h(
-    'details',
-    { class: 'about' },
-    h('summary', {}, icon('right', 12), t('reading.check')),
-    h('div', {}, cellCards(reading), reportCard(report)),
-  );
+/** @type {(result: {reading: Object, report: string, mapping: string}) => HTMLElement[]} */
+export const readingDetails = ({ reading, report, mapping }) => [
+  folded(t('reading.check'), cellCards(reading)),
+  h('div', { class: 'tags' }, downloadButton(t('upload.mapping.save'), 'orders.mapping', mapping), reportButton(report)),
+];

@@ -1,9 +1,11 @@
 // The import's questions as a form, and the answers that an upload was read with. An answer is a text `OPTION=VALUE`.
-import { h, t, translation, icon, card } from './ui.js';
+import { h, t, translation, card, clock, day, totalMoney } from './ui.js';
+import { tableName } from './source.js';
+import { problemBox, reportButton } from './upload-problems.js';
 
 /**
- * @typedef {{name: string, detail: string, example: ?string, answers: string[]}} Choice
- * @typedef {{option: string, text: string, table: ?string, column: ?string, example: ?string, takes_list: boolean,
+ * @typedef {{name: string, example: ?string, answers: string[]}} Choice
+ * @typedef {{option: string, kind?: string, table: ?string, column: ?string, example: ?string, takes_list: boolean,
  *   suggestion: ?string, choices: Choice[], answers_if_none?: string[]}} Question
  */
 
@@ -12,7 +14,6 @@ const ROLES = {
   buyer: 'customer',
   time: 'time',
   amount: 'amount',
-  order: 'order',
   quantity: 'quantity',
   refunded: 'refunded',
   'currency-column': 'currency',
@@ -25,37 +26,45 @@ const parsed = answer => answer.split(/=(.*)/s, 2);
 /** @type {(option: string, value: string) => ?string} The words for a value that is not a text from the file. */
 const valueName = (option, value) => translation(`answer.${option}.${value}`);
 
-/** @type {(option: string, value: string) => string} The option `table` has a list of `NAME=ROLE`. */
-const valueText = (option, value) =>
-  option === 'table'
-    ? value.replace(/=([a-z-]+)(?=,|$)/g, (_, role) => t('aside', { x: valueName(option, role) ?? role }))
-    : (valueName(option, value) ?? value);
+/** @type {(option: string, value: string) => string} Some options have values of the form `SUBJECT=WORD`. */
+function valueText(option, value) {
+  const aside = (_, word) => t('aside', { x: valueName(option, word) ?? word });
+  if (option === 'earlier') return valueName(option, parsed(value)[1]);
+  if (option === 'meaning') return value.replace(/=([a-z]+)$/, aside).replace('=', t('colon'));
+  return option === 'table' ? value.replace(/=([a-z-]+)(?=,|$)/g, aside) : (valueName(option, value) ?? value);
+}
 
 /** @type {(choice: Choice) => Array} */
-function choiceLabel({ name, detail, example, answers }) {
+function choiceLabel({ name, example, answers }) {
   const [[option, value], ...others] = answers.map(parsed),
     words = CONSENT_OPTIONS.includes(option) ? t(`answer.${option}`) : valueName(option, name);
   if (words) return [words];
   if (option === 'sales' && name === 'yes') return [t('question.yes')];
   const [, quantity] = others.find(([other]) => other === 'quantity') ?? [],
-    formula = option === 'amount' && quantity && quantity !== 'none' ? `${value} × ${quantity}` : name,
-    hint = example ? t('question.example', { example }) : detail;
-  return [h('bdi', {}, formula), hint && h('small', {}, hint)];
+    formula = option === 'amount' && quantity && quantity !== 'none' ? `${value} × ${quantity}` : name;
+  return [h('bdi', {}, formula), example && h('small', {}, t('question.example', { example }))];
 }
 
-/** @type {(question: Question, index: number) => HTMLElement} */
-function questionField(question, index) {
-  const { option, text, choices, takes_list: isList, suggestion } = question,
+/** @type {(question: Object) => string} One of the orders that disagree with earlier ones. */
+function conflictExample(question) {
+  const [a, b] = [question.time, question.earlier_time].map(time => `${day(time)} ${clock(time)}`);
+  return t('question.earlier.example', { ...question, n: Number(question.count), a, b });
+}
+
+/** @type {(question: Question, index: number, isOptional?: boolean) => HTMLElement} */
+export function questionField(question, index, isOptional) {
+  const { option, kind, choices, takes_list: isList, suggestion, rows, total } = question,
     name = `question-${index}`,
-    words = translation(`question.${option}`, question) ?? h('span', { lang: 'en' }, text),
-    control = value => h('input', { type: isList ? 'checkbox' : 'radio', name, value, required: !isList }),
+    values = { ...question, table: tableName(question.table), example: question.example || t('rows.empty') },
+    words = translation(`question.${option}${kind ? `.${kind}` : ''}`, values) ?? t('question.other'),
+    control = value => h('input', { type: isList ? 'checkbox' : 'radio', name, value, required: !isList && !isOptional }),
     entry = h('input', { name, value: suggestion, required: true, 'aria-labelledby': name });
   return h(
     'fieldset',
     { class: 'card' },
-    h('legend', { id: name }, words),
-    // The import asks about dates for two reasons, and only its sentence tells them apart.
-    option === 'dates' && text.includes('swapped') && h('p', { class: 'warning' }, t('question.swapped')),
+    h('legend', { id: name }, words, isOptional && t('aside', { x: t('question.optional') })),
+    rows && h('p', { class: 'small' }, `${t('rows.count', { n: Number(rows) })} · ${totalMoney(total)}`),
+    option === 'earlier' && h('p', { class: 'small' }, conflictExample(question)),
     option === 'buyer' && h('p', { class: 'small' }, t('question.nobody')),
     isList && h('p', { class: 'small' }, t('question.list')),
     choices.length
@@ -65,32 +74,35 @@ function questionField(question, index) {
 }
 
 /** @type {(question: Question, values: string[]) => string[]} Turns a question's form values into answers. */
-function answersTo({ option, choices, answers_if_none: ifNone }, values) {
+function answersTo({ option, choices, answers_if_none: ifNone = [] }, values) {
   if (!choices.length) return [`${option}=${values[0].trim()}`];
   return values.length ? values.flatMap(value => choices[value].answers) : ifNone;
 }
 
-/**
- * @param {{message: string, questions: Question[]}} refusal
- * @param {(answers: string[]) => void} submit
- * @param {HTMLElement} cancelButton
- * @returns {HTMLElement}
- */
-export function questionsForm({ message, questions }, submit, cancelButton) {
+/** @type {(questions: Question[], values: FormData) => string[]} */
+export const formAnswers = (questions, values) =>
+  questions.flatMap((question, index) => answersTo(question, values.getAll(`question-${index}`)));
+
+/** @type {(upload: Object, submit: (answers: string[]) => void) => ?HTMLElement} Offers a built-in mapping once. */
+export function mappingOffer({ result: { suggested_mapping: name }, answers }, submit) {
+  if (!name || answers.includes(`mapping=${name}`)) return null;
+  const button = h('button', { class: 'button', onclick: () => submit([`mapping=${name}`]) }, t('upload.mapping.use'));
+  return h('div', { class: 'strip' }, h('p', {}, t('upload.mapping.offer', { name: valueText('mapping', name) })), button);
+}
+
+/** @type {(refusal: Object, submit: (answers: string[]) => void, cancelButton: HTMLElement) => HTMLElement} */
+export function questionsForm({ message, problems, questions }, submit, cancelButton) {
   const onsubmit = event => {
     event.preventDefault();
-    const values = new FormData(event.target);
-    submit(questions.flatMap((question, index) => answersTo(question, values.getAll(`question-${index}`))));
+    submit(formAnswers(questions, new FormData(event.target)));
   };
-  const reason = h('div', {}, h('p', { class: 'verbatim', lang: 'en' }, message)),
-    // Whoever is offered to leave a table out must know what is wrong with it.
-    open = questions.some(({ option }) => option === 'table');
   return h(
     'form',
     { class: 'stack', onsubmit },
-    questions.map(questionField),
+    problems.length > 0 && problemBox(null, { problems }),
+    questions.map((question, index) => questionField(question, index)),
     h('div', { class: 'buttons' }, cancelButton, h('button', { class: 'primary' }, t('question.continue'))),
-    h('details', { class: 'about', open }, h('summary', {}, icon('right', 12), t('question.why')), reason),
+    reportButton(message),
   );
 }
 
@@ -98,9 +110,10 @@ export function questionsForm({ message, questions }, submit, cancelButton) {
 export function answersCard({ answers, remembered }, reset) {
   if (!answers.length) return null;
   // An option that was answered twice counts with its last value, unless its values form a list.
-  const isList = option => option === 'no-sales' || CONSENT_OPTIONS.includes(option),
+  const isList = option => ['no-sales', 'meaning', 'earlier', ...CONSENT_OPTIONS].includes(option),
+    latest = new Map(answers.map((answer, index) => [answer.match(/^meaning=.*=/s)?.[0] ?? index, answer])),
     values = new Map();
-  for (const [option, value] of answers.map(parsed))
+  for (const [option, value] of [...latest.values()].map(parsed))
     values.set(option, [...((isList(option) && values.get(option)) || []), valueText(option, value)]);
   // The import notes which statuses it has asked about, but that is no answer of the user's.
   values.delete('statuses');

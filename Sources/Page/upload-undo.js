@@ -2,6 +2,7 @@
 import { ask, renew } from './api.js';
 import { h, t, icon, clock, day } from './ui.js';
 import { InvalidField, openDialog } from './dialog.js';
+import { explained } from './refusals.js';
 
 /** @typedef {{id: string, files: string[], time: string, until: string, running: boolean, problem: ?string}} Undo */
 
@@ -24,7 +25,7 @@ function confirmUndo(undo) {
     try {
       await ask(`uploads/${undo.id}/undo`, {}, undefined, 'POST');
     } catch (error) {
-      throw error.status === 409 ? new InvalidField('', t('upload.undo.stale')) : error;
+      throw new InvalidField('', error.status === 409 ? t('upload.undo.stale') : explained(error, false));
     }
     wasRunning = true;
     renew();

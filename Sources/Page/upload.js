@@ -2,14 +2,16 @@
 import { ask, href, mayUpload, renew, Refusal } from './api.js';
 import { h, t, small, icon, card, clock, day, num } from './ui.js';
 import { authorName, explained } from './refusals.js';
-import { answersCard, questionsForm } from './upload-questions.js';
-import { preview, readingDetails } from './upload-preview.js';
+import { confirmationForm } from './upload-meaning.js';
+import { problemBox } from './upload-problems.js';
+import { answersCard, mappingOffer, questionsForm } from './upload-questions.js';
+import { missingCard, preview, readingDetails } from './upload-preview.js';
 import { undoStrip } from './upload-undo.js';
 
 /**
  * @typedef {{bytes: number, unpacked_bytes: number, files: number, piece_bytes: number}} Limits
  * @typedef {{id: string, state: string, author: ?string, files: {name: string, size: number, received: number}[],
- *   reading: number, answers: string[], remembered: boolean, progress: ?Object, result: ?Object,
+ *   reading: number, answers: string[], remembered: boolean, known_layout: boolean, progress: ?Object, result: ?Object,
  *   problem: ?{code: string, detail: string}}} Upload
  */
 
@@ -93,12 +95,8 @@ function failureText(limits) {
   // The browser could not read the file, as happens with a folder.
   if (!(failure instanceof Refusal)) return t('upload.problem.unopened');
   const { code } = failure.problem;
-  return REFUSAL_CODES.includes(code) ? t(`upload.problem.${code}`, limitWords(limits)) : explained(failure);
+  return REFUSAL_CODES.includes(code) ? t(`upload.problem.${code}`, limitWords(limits)) : explained(failure, false);
 }
-
-/** @type {(text: string, detail?: string) => HTMLElement} `detail` is in the server's words. */
-const problemBox = (text, detail) =>
-  h('div', { class: 'refusal', role: 'alert' }, h('p', {}, text), detail && h('p', { lang: 'en' }, detail));
 
 /** @type {(limits: Limits) => HTMLElement[]} */
 function dropZone(limits) {
@@ -119,7 +117,7 @@ function dropZone(limits) {
     h('span', { class: 'primary' }, t('upload.choose')),
     h('input', { type: 'file', multiple: true, class: 'sr', onchange: event => choose(event.target.files) }),
   );
-  return [zone, small(t('upload.limits', limitWords(limits)))];
+  return [zone, small(t('upload.limits', limitWords(limits))), small(t('upload.mapping.note'))];
 }
 
 /** @type {(upload: Upload) => HTMLElement} */
@@ -162,7 +160,7 @@ function latestCard(entries) {
 /** @type {(upload: ?Upload) => ?HTMLElement} Says how the last upload ended. */
 function outcome(upload) {
   if (upload?.state === 'failed')
-    return problemBox(t(`upload.problem.${upload.problem.code}`), upload.result?.message ?? upload.problem.detail);
+    return problemBox(t(`upload.problem.${upload.problem.code}`), upload.problem.code === 'refused' ? upload.result : {});
   if (upload?.state !== 'sent') return null;
   const { new: added, changed } = upload.result.comparison;
   return h(
@@ -180,22 +178,23 @@ function openParts(upload) {
     read = all => act(() => ask(`uploads/${id}/read`, {}, { answers: all })),
     answer = more => read([...answers, ...more]),
     given = answersCard(upload, () => read([])),
-    button = (kind, words, step) => h('button', { type: 'button', class: kind, onclick: () => act(step) }, words),
     buttons = (...all) => h('div', { class: 'buttons' }, all);
-  const cancelButton = button('button', t('upload.cancel'), () => {
+  const abandon = () => {
     ownUploads.delete(id);
     return cancel(id);
-  });
+  };
+  const cancelButton = h('button', { type: 'button', class: 'button', onclick: () => act(abandon) }, t('upload.cancel'));
   if (state === 'sending') return [progressCard(upload), small(t('upload.sending.note'))];
   if (state === 'ready') {
     const confirm = () => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST'),
-      confirmButton = button('primary', t('upload.confirm'), confirm),
-      problem = upload.problem && problemBox(t('upload.problem.unfinished'), upload.problem.detail);
-    return [problem, preview(result, answer), given, buttons(cancelButton, confirmButton), readingDetails(result)];
+      form = confirmationForm(upload, answer, () => act(confirm), cancelButton),
+      problem = upload.problem && problemBox(t('upload.problem.unfinished'), { message: upload.problem.detail });
+    return [problem, preview(result, answer), missingCard(upload, read), given, form, readingDetails(result)];
   }
-  if (state === 'asking' && result.questions.length) return [questionsForm(result, answer, cancelButton), given];
+  if (state === 'asking' && result.questions.length)
+    return [mappingOffer(upload, answer), questionsForm(result, answer, cancelButton), given];
   if (state === 'asking')
-    return [problemBox(t('upload.problem.refused'), result.message), given, buttons(cancelButton)];
+    return [mappingOffer(upload, answer), problemBox(t('upload.problem.refused'), result), given, buttons(cancelButton)];
   const isElsewhere = state === 'receiving' && !ownUploads.has(id);
   return [progressCard(upload), isElsewhere && small(t('upload.elsewhere')), buttons(cancelButton)];
 }

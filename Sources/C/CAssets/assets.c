@@ -215,8 +215,14 @@ static const rfmd_asset assets[] = {
     {"Page/upload.js", (const unsigned char[]){
 #embed "../../Page/upload.js"
     , 0}},
+    {"Page/upload-meaning.js", (const unsigned char[]){
+#embed "../../Page/upload-meaning.js"
+    , 0}},
     {"Page/upload-preview.js", (const unsigned char[]){
 #embed "../../Page/upload-preview.js"
+    , 0}},
+    {"Page/upload-problems.js", (const unsigned char[]){
+#embed "../../Page/upload-problems.js"
     , 0}},
     {"Page/upload-questions.js", (const unsigned char[]){
 #embed "../../Page/upload-questions.js"
