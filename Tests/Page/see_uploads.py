@@ -21,7 +21,8 @@ EARLIER |= {"new": 1200, "changed": 1, "known": 0, "doubts_amount": False}
 
 
 def question(option: str, choices: dict[str, list[str]], **more: object) -> Answer:
-    listed = [{"name": name, "detail": "", "example": "7", "answers": answers} for name, answers in choices.items()]
+    listed = [
+        {"name": name, "detail": "such as 7", "example": "7", "answers": answers} for name, answers in choices.items()]
     plain = {"table": FILES[0]["name"], "column": None, "example": None, "takes_list": False, "suggestion": None}
     return {"option": option, "text": f"What about {option}?", "choices": listed, **plain, **more}
 
@@ -51,7 +52,18 @@ RESULT = {
     "report": sources.REPORT, "orders": 412, "customers": 280, "rows": 5210, "rows_left_out": 37,
     "first_order": "2025-03-01", "last_order": "2025-03-09", "comparison": COMPARISON,
     "reading": sources.READING | {"total": "CNY 10234.50", "rivals": [RIVAL], "doubts_amount": True},
+    "meaning": [], "questions": [], "missing": {"orders": 0}, "mapping": "amount=Net\n",
 }
+
+
+def refusal(questions: list[Answer], *problems: Answer) -> Answer:
+    return {"message": "Use --amount.", "questions": questions, "problems": problems}
+
+
+def downloaded(visit: Visit, selector: str = ".download >> nth=-1") -> str:
+    with visit.page.expect_download() as download:
+        visit.page.click(selector)
+    return download.value.path().read_text()
 
 
 class Uploads:
@@ -102,10 +114,22 @@ class Uploads:
         self.visit.page.wait_for_selector(shown)
 
 
+def expect_own_words(visit: Visit) -> None:
+    """Finds flags, and English phrases on the Chinese page. Folded parts and tooltips count, but cells do not."""
+    text = visit.page.eval_on_selector_all(".upload *", """all => all.flatMap(node => [
+        node.title, ...[...node.childNodes].map(child => (node.matches('bdi') ? '' : child.data))]).join('|')""")
+    expect(not re.search(r"--[a-z]", visit.page.text_content(".upload") + text), "the page names a flag")
+    if visit.page.evaluate("document.documentElement.lang") == "zh-CN":
+        phrases = re.findall(r"[A-Za-z]{2,},? [a-z]{2,}", text)
+        expect(not phrases, f"the Chinese page says {phrases}")
+
+
 def look(visit: Visit, name: str) -> None:
     visit.picture(f"upload-{name}-{visit.page.evaluate('document.documentElement.lang')}")
     expect(not re.search(r"undefined|null|NaN|false|\{\w+\}", visit.text()), f"{name} shows what is absent")
     expect(not visit.page.locator("main :is(u, img, b b)").count(), f"{name} takes a file's text for markup")
+    if visit.page.locator(".upload").count():
+        expect_own_words(visit)
     visit.fits()
     visit.usable()
 
@@ -126,9 +150,10 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
         chooser.value.set_files(FILES)
         page.wait_for_selector("progress[value='0']")
         look(visit, "transfer")
-        uploads.finish("fieldset", state="asking", result={"message": "Use --amount.", "questions": QUESTIONS})
+        uploads.finish("fieldset", state="asking", result=refusal(QUESTIONS))
         expect(uploads.received == [file["buffer"] for file in FILES], f"the server got {uploads.received}")
-        expect_text(visit, "main form", asked, "03/04/2025", "What about of-a-later-release?", "Use --amount.")
+        expect_text(visit, "main form", asked, "03/04/2025")
+        expect(downloaded(visit) == "Use --amount.", "an administrator cannot get the reason")
         look(visit, "questions")
         for choice in ("Price × Qty", "a=<u>"):
             page.press(f"label:has-text('{choice}') input", "Space")
@@ -144,7 +169,7 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
         expect(page.locator(".upload > .strip.warned:has-text('30')").count() == 1, "the old files raise no notice")
         look(visit, "ready")
         page.press(".about summary", "Enter")
-        expect(page.locator(".report pre").text_content() == sources.REPORT, "the report is not as it came")
+        expect(downloaded(visit) == sources.REPORT, "the report is not as it came")
         look(visit, "details")
         page.press(".reading button", "Enter")
         uploads.finish(".comparison", state="ready")
@@ -182,10 +207,11 @@ def own_upload_with_remembered_answers(place: Place) -> None:
         visit.page.click(".buttons .primary")
         visit.page.wait_for_selector("progress")
         uploads.finish(".refusal", state="ready", problem={"code": "incomplete", "detail": "The intake is behind."})
-        expect_text(visit, ".refusal", "Saving did not finish", "The intake is behind.")
+        expect_text(visit, ".refusal", "Saving did not finish")
+        expect(downloaded(visit, ".refusal button") == "The intake is behind.", "the reason is lost")
         expect("Nothing is saved" not in visit.text("main"), "the page denies that some orders may have been sent")
         visit.page.click("text=Answer again")
-        uploads.finish("fieldset", state="asking", result={"message": "", "questions": QUESTIONS[2:3]})
+        uploads.finish("fieldset", state="asking", result=refusal(QUESTIONS[2:3]))
         expect(uploads.current["answers"] == [], "the remembered answers stay")
         visit.page.click("text=Continue")
         visit.page.wait_for_selector("progress")
@@ -232,8 +258,9 @@ def own_upload_refusals(place: Place) -> None:
         visit.page.dispatch_event(".drop", "drop", {"dataTransfer": dropped})
         expect_text(visit, ".refusal", "larger than 5 MB")
         visit.page.dispatch_event(".drop", "drop", {"dataTransfer": dropped})
-        uploads.finish(".refusal", state="failed", problem={"code": "refused", "detail": "It is <u>Parquet."})
-        expect_text(visit, ".refusal", "saved nothing", "It is <u>Parquet.")
+        result = refusal([], {"kind": "format", "table": "<u>.parquet"})
+        uploads.finish(".refusal", state="failed", problem={"code": "refused"}, result=result)
+        expect_text(visit, ".refusal", "<u>.parquet", "save the table as XLSX")
         look(visit, "refused")
         visit.quiet(isRefused=True)
     with Visit(place) as visit:

@@ -84,6 +84,8 @@ def upload_in_browser(visit: Visit, file: tuple[str, str], known: set[str], effe
     expect(new == len(orders - known), f"{name} has {len(orders - known)} new orders, and not {new}")
     expect(same <= len(orders & known) <= same + changed, f"{name} has not {same} known and {changed} changed orders")
     expect_text(visit, ".comparison", effect)
+    if not known:
+        page.check("form [type=checkbox]")
     page.click(".buttons .primary")
     page.wait_for_selector(".drop")
     expect_text(visit, ".lines li", name, f"{new:,}")
