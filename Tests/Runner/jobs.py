@@ -121,6 +121,7 @@ def browser_jobs() -> list[Job]:
         job("PageUploaded", "Page/uploaded.py", needs="RFMD_TEST_DATA"),
         Job("PageViews", "browser", Kind.SHOP, [*python, f"{ROOT}/Tests/Page/views.py", *VIEWS]),
         job("PageSelfService", "Shop/self_service.py", binary, needs="KAFKA_HOME"),
+        job("PageDayBook", "Page/day_book.py"),
         job("PageManaged", "Page/managed.py"),
         job("PageExplored", "Page/explored.py", binary),
         Job("PageTemplates", "browser", Kind.SHOP, ["node", f"{ROOT}/Tests/Page/templates.mjs", binary]),
