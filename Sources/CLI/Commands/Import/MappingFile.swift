@@ -46,7 +46,9 @@ struct MappingFile {
             if parts.count == 2, parts[0] == "layout" {
                 layouts.append(parts[1])
             } else if parts[0] == "earlier" {
-                throw Refusal("\(name), line \(index + 1): remove 'earlier', because it applies to one import only")
+                throw Refusal(
+                    FileProblem(.answers, name, row: index + 1),
+                    "\(name), line \(index + 1): remove 'earlier', because it applies to one import only")
             } else {
                 answers += try ImportAnswers.encoded(ImportAnswers([answer], from: "\(name), line \(index + 1)").values)
             }
