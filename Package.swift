@@ -103,7 +103,8 @@ let package = Package(
         library(
             "Ingest/Tables", ["CExpat", "CFreeXL", "CUchardet", "CZip", "CZlib", "Model", "Codec", "Disk", "Intake"],
             optimised),
-        library("Ingest/Import", ["Model", "Codec", "Intake", "Tables"], optimised),
+        library("Ingest/Guesser", ["Model", "Codec", "Intake", "Tables"], optimised),
+        library("Ingest/Import", ["Model", "Codec", "Intake", "Tables", "Guesser"], optimised),
         library("Ingest/Registry", ["CCurl", "Model", "HTTPClient", "Intake"]),
 
         // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
@@ -267,11 +268,11 @@ let package = Package(
             "CLI/Commands",
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "SQLite", "Threads", "TextIO", "Processes", "Telemetry",
-                "HTTPServer", "Intake", "Webhooks", "Tables", "Import", "Worker", "LocalLog", "SnapshotStore", "Feed",
-                "Delivery", "Analysis", "History", "Reporting", "Cockpit", "Settings", "Config", "Backup", "Offline",
-                "Folders", "Topics", "DeadLetters", "Repairs", "Refits", "ImportSending", "Setup", "Queries",
-                "Identity", "Hosting", "Receiver", "Daemon", "SenderService", "CockpitService", "Supervisor", "Options",
-                "Demo", "Bench",
+                "HTTPServer", "Intake", "Webhooks", "Tables", "Guesser", "Import", "Worker", "LocalLog",
+                "SnapshotStore", "Feed", "Delivery", "Analysis", "History", "Reporting", "Cockpit", "Settings",
+                "Config", "Backup", "Offline", "Folders", "Topics", "DeadLetters", "Repairs", "Refits", "ImportSending",
+                "Setup", "Queries", "Identity", "Hosting", "Receiver", "Daemon", "SenderService", "CockpitService",
+                "Supervisor", "Options", "Demo", "Bench",
             ]),
         executable("CLI/rfmd", ["Commands"]),
 
@@ -334,7 +335,7 @@ let package = Package(
         .target(
             name: "Fuzzing",
             dependencies: [
-                "Config", "Commands", "Model", "Rules", "Engine", "Codec", "Intake", "Import", "Worker",
+                "Config", "Commands", "Model", "Rules", "Engine", "Codec", "Intake", "Guesser", "Import", "Worker",
                 "SnapshotStore", "Settings", "Options", "Analysis", "Delivery", "HTTPClient", "Reporting", "Cockpit",
                 "History", "KafkaTransport", "Backup", "SlowRules", "TestSupport", "Threads", "Webhooks", "Tables",
                 "DeadLetters",
@@ -374,10 +375,10 @@ let package = Package(
         tests(
             "IntakeTests",
             [
-                "Config", "Offline", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Import", "LocalLog",
-                "Options", "TestSupport", "Threads", "TextIO", "ImportSending", "Setup", "Rules",
+                "Config", "Offline", "Intake", "Settings", "Worker", "Engine", "Codec", "Model", "Guesser", "Import",
+                "LocalLog", "Options", "TestSupport", "Threads", "TextIO", "ImportSending", "Setup", "Rules",
             ]),
-        tests("ImportTests", ["Import", "Intake", "Model", "TestSupport", "Tables"]),
+        tests("ImportTests", ["Guesser", "Import", "Intake", "Model", "TestSupport", "Tables"]),
         tests("AnalysisTests", ["Analysis", "Codec", "Engine", "Rules", "Model", "ShopSupport", "TestSupport"]),
         tests("CodecTests", ["Codec", "Rules", "Model", "TestSupport"]),
         tests(

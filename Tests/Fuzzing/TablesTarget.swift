@@ -1,6 +1,7 @@
 // Fuzzes the import of exported tables. Any file must either be rejected with a reason or yield events that the daemon
 // can decode.
 import Codec
+import Guesser
 import Import
 import Intake
 import Model

@@ -1,5 +1,6 @@
 // Tests ambiguous tables. The import refuses them, and every option suggested in the error message must work.
 import FoundationEssentials
+import Guesser
 import Import
 import Tables
 import TestSupport

@@ -1,4 +1,5 @@
 // Tests the import of orders that were cancelled, partly refunded or discounted, and of test orders.
+import Guesser
 import Import
 import Tables
 import Testing

@@ -1,6 +1,7 @@
 // Tests which currency an imported amount gets when a table states several.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

@@ -1,6 +1,7 @@
 // Tests how the import identifies customers, including names that several people share and cells without a customer.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

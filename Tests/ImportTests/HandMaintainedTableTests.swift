@@ -1,5 +1,6 @@
 // Regression tests for tables that people maintain by hand. Each was once imported incorrectly or refused.
 import FoundationEssentials
+import Guesser
 import Import
 import TestSupport
 import Testing

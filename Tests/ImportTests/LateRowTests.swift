@@ -5,6 +5,7 @@ import Model
 import TestSupport
 import Testing
 
+@testable import Guesser
 @testable import Import
 
 @Suite struct LateRowTests {

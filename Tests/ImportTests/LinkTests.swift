@@ -5,6 +5,7 @@ import Foundation
 import Model
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Intake
 @testable import Tables

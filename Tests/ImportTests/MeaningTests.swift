@@ -1,6 +1,7 @@
 // Tests how the meaning of a table's rows is reported, doubted and corrected.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

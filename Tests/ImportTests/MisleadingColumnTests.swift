@@ -1,6 +1,7 @@
 // Tests columns that only seem to have a role: names that contain a known one, constants, and ids with a word for money.
 import Testing
 
+@testable import Guesser
 @testable import Import
 
 @Suite struct MisleadingColumnTests {

@@ -1,5 +1,6 @@
 // Regression tests for typical tables from shop systems, spreadsheets and people. Each was once imported incorrectly.
 import FoundationEssentials
+import Guesser
 import Import
 import Tables
 import TestSupport

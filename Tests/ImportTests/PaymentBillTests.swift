@@ -4,6 +4,7 @@ import Tables
 import TestSupport
 import Testing
 
+@testable import Guesser
 @testable import Import
 
 @Suite struct PaymentBillTests {

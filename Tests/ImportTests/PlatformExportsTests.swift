@@ -1,5 +1,6 @@
 // Tests the headers and statuses used by marketplaces, payment services and accounting systems. The rows are invented.
 // Many columns could be mistaken for the customer or the amount, and many rows could be mistaken for sales.
+import Guesser
 import Import
 import Testing
 

@@ -6,6 +6,7 @@ import Model
 import TestSupport
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

@@ -3,6 +3,7 @@
 import Model
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

@@ -1,6 +1,7 @@
 // Tests that the import's report accounts for every column, works one order out, and totals the rival amounts.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

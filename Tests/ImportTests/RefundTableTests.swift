@@ -1,6 +1,7 @@
 // Tests tables of refunds and returns. Each one is subtracted, or the import stops with a question.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

@@ -4,6 +4,7 @@ import Intake
 import Model
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

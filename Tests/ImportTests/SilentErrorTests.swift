@@ -2,6 +2,7 @@
 import Intake
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

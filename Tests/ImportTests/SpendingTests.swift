@@ -1,6 +1,7 @@
 // Tests wallet bills and cash books, in which the shop's own spending stands between its sales.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

@@ -1,5 +1,6 @@
 // Tests the pitfalls that shop systems, spreadsheets and people introduce into order tables. Each test uses only a few
 // rows.
+import Guesser
 import Import
 import Model
 import Tables

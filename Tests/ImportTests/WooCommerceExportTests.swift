@@ -1,6 +1,7 @@
 // Tests what is peculiar to WooCommerce's exports. The headers are those of the real exports, and the rows are invented.
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

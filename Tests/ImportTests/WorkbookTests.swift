@@ -1,5 +1,6 @@
 // Tests the XLSX features that change what a cell means: the date system, number formats and escaped text.
 import Foundation
+import Guesser
 import Import
 import Tables
 import TestSupport

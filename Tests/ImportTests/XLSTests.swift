@@ -3,6 +3,7 @@ import Foundation
 import TestSupport
 import Testing
 
+@testable import Guesser
 @testable import Import
 @testable import Tables
 

@@ -78,7 +78,8 @@ def own_upload_offers_no_sum_that_loses_a_discount(place: Place) -> None:
 
 
 def import_sources() -> dict[str, str]:
-    folders = [server.PAGE.parent / name for name in ("Ingest/Tables", "Ingest/Import", "CLI/Commands/Import")]
+    names = ("Ingest/Tables", "Ingest/Guesser", "Ingest/Import", "CLI/Commands/Import")
+    folders = [server.PAGE.parent / name for name in names]
     return {path.stem: path.read_text() for folder in folders for path in folder.rglob("*.swift")}
 
 
@@ -104,7 +105,7 @@ def own_upload_asks_and_refuses_in_chinese(place: Place) -> None:
     del sources["ImportInterview"]
     code, catalog = "".join(sources.values()), json.loads((server.PAGE / "zh-CN.json").read_text())
     options = {*re.findall(r'(?:option:|\bvalues\()\s*"([a-z-]+)', code), *cases(sources["ImportChoices"], "Role")}
-    kinds = re.findall(r'\bkind"?: "(\w+)"', code) + cases(sources["OrderConflict"], "Kind")
+    kinds = re.findall(r'\bkind"?: "(\w+)"', code) + cases(sources["ConflictAnswers"], "Kind")
     questions = [question(option, {"7": [f"{option}=7"]}, **FACTS) for option in sorted(options - {"earlier"})]
     for kind in sorted(set(kinds)):
         asked = [key.split(".")[1] for key in catalog if re.fullmatch(rf"question\.[a-z-]+\.{kind}", key)]

@@ -297,7 +297,8 @@ def own_upload_notices_on_overview(place: Place) -> None:
 def own_upload_doubts_are_known_by_their_wording(_: Place) -> None:
     """The page translates a doubt only while the import still words it as the page expects."""
     patterns = (server.PAGE / "source.js").read_text().partition("const DOUBTS = {")[2].partition("};")[0]
-    sources = "".join(path.read_text() for path in (server.PAGE.parent / "Ingest/Import").rglob("*.swift"))
+    folders = [server.PAGE.parent / name for name in ("Ingest/Guesser", "Ingest/Import")]
+    sources = "".join(path.read_text() for folder in folders for path in folder.rglob("*.swift"))
     phrases = re.findall(r"\w+(?:,? \w+)+", patterns)
     missing = [phrase for phrase in phrases if phrase not in sources]
     expect(len(phrases) > 7 and not missing, f"the import never says {missing}")

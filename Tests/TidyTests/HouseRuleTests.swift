@@ -8,7 +8,7 @@ import Testing
     }
 
     /// The core must be deterministic, so its callers pass in the time and any randomness.
-    @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Tables", "Import"])
+    @Test(arguments: ["Model", "Rules", "Engine", "Codec", "Intake", "Tables", "Guesser", "Import"])
     func coreUsesNoClockRandomnessOrConcurrency(target: String) throws {
         let files = try Repository.sources(of: target).map { ($0, try Repository.text($0)) }
         #expect(!files.isEmpty)

@@ -1,5 +1,6 @@
 // Formats the reconciliation section of the import report. It shows that every row and every amount in the files was
 // either imported or left out for a reason.
+import Guesser
 import Tables
 
 extension Importer {

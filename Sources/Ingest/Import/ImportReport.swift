@@ -1,5 +1,6 @@
 // The report that shows the user how the files were interpreted: columns, orders, totals, rows that were left out, and
 // an example event.
+import Guesser
 import Model
 import Tables
 

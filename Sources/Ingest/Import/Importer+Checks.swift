@@ -1,4 +1,5 @@
 // Checks that run after all rows have been read. They refuse an import whose result would be wrong or incomplete.
+import Guesser
 import Tables
 
 extension Importer {

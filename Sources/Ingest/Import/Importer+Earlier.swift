@@ -1,4 +1,5 @@
 // Says how the files disagree with the orders of earlier imports.
+import Guesser
 import Model
 
 extension Importer {
@@ -16,12 +17,12 @@ extension Importer {
 
     /// Whether the files' orders take the place of stored ones that have other ids.
     package var replacesEarlierOrders: Bool {
-        conflicts.cancelsMissing || conflicts.answers[.grouping] != nil
+        conflicts.answers.cancelsMissing || conflicts.answers.isSame[.grouping] != nil
             || conflicts.open.contains { $0.kind == .grouping && $0.assumesSame }
     }
 
     /// The stored orders that this import cancels, although no row says so.
-    var withdrawnOrders: [FinalOrder] { earlier.replaced + (conflicts.cancelsMissing ? missing : []) }
+    var withdrawnOrders: [FinalOrder] { earlier.replaced + (conflicts.answers.cancelsMissing ? missing : []) }
 
     /// The ledger of sales may have found an order under its other name.
     private var missing: [FinalOrder] {
@@ -37,7 +38,7 @@ extension Importer {
         let (warnings, orders) = (conflicts.open.map(\.warning).joined(), missingOrders)
         if orders.isEmpty { return warnings }
         let advice =
-            conflicts.cancelsMissing
+            conflicts.answers.cancelsMissing
             ? "Sending cancels them"
             : "They keep counting. If the files are complete for these days, cancel them with --earlier missing=cancel"
         let lines = orders.prefix(Self.maxNamedOrders).map { order -> String in

@@ -1,6 +1,7 @@
 // Summary information about a finished import: its time zone, export time, currencies and event counts. Callers need
 // this information to display the imported data.
 import Codec
+import Guesser
 import Model
 import Tables
 

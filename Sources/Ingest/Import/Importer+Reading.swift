@@ -1,4 +1,5 @@
 // Lets the user check how the amounts were read, by one worked order and by the totals that other columns would give.
+import Guesser
 import Tables
 
 /// An order of the files with the arithmetic behind its amount.
@@ -157,21 +158,5 @@ extension ParsedTable {
             return text
         }
         return "\(text) + \(term(shipping))"
-    }
-}
-
-extension Columns.Amount {
-    /// The value of `--amount` that chooses these columns.
-    func option(_ names: [ColumnName]) -> String {
-        quantity == nil ? formula { names[$0].text }.replacing(" − ", with: " - ") : names[columns[0]].text
-    }
-
-    func formula(_ term: (Int) -> String) -> String {
-        switch self {
-        case .column(let column): term(column)
-        case .product(let price, let quantity): "\(term(price)) × \(term(quantity))"
-        case .parts(let plus, let minus):
-            ([plus.map(term).joined(separator: " + ")] + minus.map(term)).joined(separator: " − ")
-        }
     }
 }

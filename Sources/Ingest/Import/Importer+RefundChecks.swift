@@ -1,4 +1,5 @@
 // Checks that no table of refunds is left out unnoticed, is subtracted twice, or is read in the wrong unit.
+import Guesser
 import Model
 import Tables
 

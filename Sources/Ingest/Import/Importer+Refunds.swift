@@ -1,6 +1,7 @@
 // Reads the tables of refunds. They are read after the orders, whose numbers show which column refers to an order, and
 // whose items give the value of a returned item.
 import Codec
+import Guesser
 import Model
 import Tables
 
@@ -203,17 +204,6 @@ extension ColumnName {
     /// Whether a name that mentions a return still means the sale, as `Returned order` does and `Refund invoice` does not.
     fileprivate var namesReturnedOrder: Bool {
         has(.order) && !has(.returned) || normalised.hasPrefix("returned") || text.contains("订单")
-    }
-}
-
-extension ColumnFinder {
-    /// The columns of a table of items that is not joined, because its orders have totals of their own.
-    fileprivate var itemColumns: Columns? {
-        guard let key = table.column(named: "order id") ?? namedOrderKey, !names[key].has(.item) else { return nil }
-        var columns = Columns(customers: [], times: [], amount: (try? amount()) ?? .parts(plus: [], minus: []))
-        (columns.orderKey, columns.quantity) = (key, quantity)
-        if !columns.amounts.isEmpty { try? findDiscounts(&columns) }
-        return columns
     }
 }
 

@@ -1,5 +1,6 @@
 // Makes a sale count once if both the shop and its payment provider report it, in the files or in the live records, and
 // makes its buyer one customer. A payer is a customer id that the provider has made up, such as Stripe's `cus_…`.
+import Guesser
 import Intake
 import Model
 import Tables

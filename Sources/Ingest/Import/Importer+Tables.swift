@@ -1,4 +1,5 @@
 // Opens the tables of an import, and decides which of them contain orders.
+import Guesser
 import Tables
 
 /// A table that contains no orders.

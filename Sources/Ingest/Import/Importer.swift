@@ -1,6 +1,7 @@
 // The entry point of `rfmd import`, which turns a shop's exported tables into events. It opens each table, detects the
 // roles of its columns, and reads its rows into a ledger of orders. `FinalOrders` then computes each order's final
 // state. A `Refusal` is an error that stops the import and tells the user how to fix it.
+import Guesser
 import Intake
 import Model
 import Tables

@@ -1,4 +1,5 @@
 // Judges one column of a campaign's recipient list: whether it marks the control group, or holds the send time.
+import Guesser
 import Tables
 
 struct RecipientColumn {
@@ -31,7 +32,7 @@ struct RecipientColumn {
     /// Returns nil if the value is neither a yes nor a no. An empty cell is a no.
     func isYes(_ value: String) -> Bool? {
         if ["", "-", "null"].contains(value.lowercased()) { return false }
-        return ConsentColumn.yesOrNo(value, beside: values) ?? (value.lowercased() == "x" ? true : nil)
+        return ConsentHeader.yesOrNo(value, beside: values) ?? (value.lowercased() == "x" ? true : nil)
     }
 
     var flag: Flag? {

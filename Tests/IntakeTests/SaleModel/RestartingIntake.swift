@@ -3,6 +3,7 @@
 import Codec
 import Engine
 import Foundation
+import Guesser
 import Import
 import Intake
 import LocalLog

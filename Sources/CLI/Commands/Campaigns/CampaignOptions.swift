@@ -1,6 +1,7 @@
 // Parses the `rfmd campaigns` options that describe a campaign and its recipient list.
 import Analysis
 import Config
+import Guesser
 import Import
 import ImportSending
 import Model

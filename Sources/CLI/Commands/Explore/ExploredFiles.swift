@@ -3,6 +3,7 @@ import Analysis
 import Codec
 import Config
 import Engine
+import Guesser
 import History
 import Import
 import ImportSending

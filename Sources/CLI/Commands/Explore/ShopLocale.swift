@@ -1,5 +1,6 @@
 // Chooses the currency, exchange rates and time zone for `rfmd explore` and `rfmd serve`, unless a configuration does.
 import Config
+import Guesser
 import Import
 import ImportSending
 import Model

@@ -1,5 +1,6 @@
 // Collects the answers to an import's questions, whether they are typed at a terminal, passed with `--answer` or read
 // from a mapping file.
+import Guesser
 import Import
 import Options
 import Tables

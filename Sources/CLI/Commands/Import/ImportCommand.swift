@@ -2,6 +2,7 @@
 import Codec
 import Config
 import Glibc
+import Guesser
 import Import
 import ImportSending
 import Intake

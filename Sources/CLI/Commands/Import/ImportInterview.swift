@@ -1,5 +1,6 @@
 // Prompts the user for any options that an import is missing, and has them confirm what the rows mean.
 import Config
+import Guesser
 import Import
 import Model
 import Tables

@@ -1,4 +1,5 @@
 // Prints the lines of `rfmd import --json`, which the cockpit's upload reads. docs/import.md describes them.
+import Guesser
 import Import
 import Model
 import Reporting
@@ -88,7 +89,7 @@ enum ImportJSON {
     private static func writeMissingOrders(_ importer: Importer, to json: JSONWriter) {
         let orders = importer.missingOrders
         json.number("orders", Int64(orders.count))
-        json.bool("is_cancelled", importer.conflicts.cancelsMissing)
+        json.bool("is_cancelled", importer.conflicts.answers.cancelsMissing)
         json.strings("answers_to_cancel", ["earlier=missing=cancel"])
         json.objects("examples", orders.prefix(Importer.maxNamedOrders)) { order in
             json.string("order_id", order.id)

@@ -1,4 +1,5 @@
 // Keeps a table from being imported by other columns than before. Its orders would get other ids, and count twice.
+import Guesser
 import History
 import Import
 import ImportSending

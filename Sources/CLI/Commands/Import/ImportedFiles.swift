@@ -1,6 +1,7 @@
 // Reads a shop's exports according to the command-line options, for every command that takes them.
 import Codec
 import Config
+import Guesser
 import Import
 import ImportSending
 import Intake

@@ -1,4 +1,5 @@
 // Asks whether the rows that were counted as orders are orders. These checks never change a reading by themselves.
+import Guesser
 import Model
 import Tables
 

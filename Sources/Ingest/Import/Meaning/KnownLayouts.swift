@@ -1,4 +1,5 @@
 // The exports whose meaning nobody needs to confirm. Being one of them does not change how a table is read.
+import Guesser
 import Tables
 
 extension Table {

@@ -1,4 +1,5 @@
 // Says what the rows of each table were taken to mean, so that the user can confirm or correct it.
+import Guesser
 import Model
 import Tables
 

@@ -1,4 +1,5 @@
 // Adds up a table's rows by each value of its short columns, and adds up its unread numbers, while the table is read.
+import Guesser
 import Intake
 import Model
 import Tables

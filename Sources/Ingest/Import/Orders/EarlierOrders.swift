@@ -1,6 +1,7 @@
 // Lets an export continue earlier ones, so that weekly files end in the same orders as one file with all their rows.
 // The orders that rfmd has from earlier imports supply what the files lack: the sale of a return, the other rows of an
 // order at a file's edge, and the id under which an order is stored.
+import Guesser
 import Model
 import Tables
 
@@ -58,7 +59,7 @@ struct EarlierOrders {
     private(set) var sources: [Int32: EarlierOrder] = [:]
     /// The earliest update times of the files' orders.
     private(set) var updateTimes: [Int: Int64] = [:]
-    private(set) var conflicts = OrderConflicts()
+    private(set) var conflicts = OrderConflicts(answers: ConflictAnswers())
     private(set) var isLayoutNew = false
     /// Why the stored orders could not be read, if the files can do without them.
     private(set) var failure: String?
@@ -67,7 +68,7 @@ struct EarlierOrders {
 
     /// Call this once the ledger's duplicates are resolved, and it is known whether each table's rows are added up.
     init(
-        _ ledger: OrderLedger, _ tables: [ParsedTable], _ prefixes: ShopPrefixes, _ answers: OrderConflicts,
+        _ ledger: OrderLedger, _ tables: [ParsedTable], _ prefixes: ShopPrefixes, _ answers: ConflictAnswers,
         _ lookup: EarlierOrder.Lookup
     ) throws(Refusal) {
         let edges = Self.ordersAtEdges(ledger)
@@ -81,7 +82,7 @@ struct EarlierOrders {
         }
         var found: EarlierOrder.Found
         do { found = try lookup(customers, numbers, Self.period(ledger)) } catch {
-            let hasAnswers = answers.cancelsMissing || !answers.answers.isEmpty
+            let hasAnswers = answers.cancelsMissing || !answers.isSame.isEmpty
             if hasAnswers || !ledger.returns.isEmpty || !edges.isEmpty
                 || tables.contains(where: \.columns.areNumbersReused)
             {
@@ -107,7 +108,7 @@ struct EarlierOrders {
         pairing.alignRefunds(of: &found.orders, people, prefixes)
         (conflicts, updateTimes) = (pairing.conflicts, pairing.updateTimes)
         // An answer changes what the later steps find, so the questions come one at a time.
-        if conflicts.asks, let question = conflicts.open.first?.question {
+        if answers.asks, let question = conflicts.open.first?.question {
             throw Refusal(question.text, asking: [question])
         }
         pairing.assignIDs(among: old)
@@ -158,7 +159,7 @@ struct EarlierOrders {
             var order = add(stored[old.index], of: nil, to: ledger, prefixes)
             order.updatedAt = pairing.tables.map(\.exportTime).reduce(order.updatedAt, max)
             missing.append(order)
-            if conflicts.cancelsMissing { rest.remove(old.index) }
+            if conflicts.answers.cancelsMissing { rest.remove(old.index) }
         }
         for earlier in rest.sorted().map({ stored[$0] }) where mayBeRefunded(earlier) {
             let order = add(earlier, of: customers[earlier.customer], to: ledger, prefixes)

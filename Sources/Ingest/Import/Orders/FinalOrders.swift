@@ -3,6 +3,7 @@
 //
 // A return is a row that records a refund, usually with a negative amount. A credit note is a ledger entry that
 // consists of returns. The reconciliation accounts for every row and amount as either imported or left out.
+import Guesser
 import Model
 import Tables
 

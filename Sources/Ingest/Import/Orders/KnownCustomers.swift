@@ -1,4 +1,5 @@
 // Maps e-mail addresses, telephone numbers and user names to customer numbers, using a customer export.
+import Guesser
 import Tables
 
 struct KnownCustomers {

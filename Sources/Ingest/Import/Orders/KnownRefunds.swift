@@ -1,5 +1,6 @@
 // Recognises the returns that an earlier import has subtracted, by their customer, time and number. They stay with the
 // order that it chose, which an overlapping file may not have.
+import Guesser
 
 struct KnownRefunds {
     private struct Moment: Hashable {

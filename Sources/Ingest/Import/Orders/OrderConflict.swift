@@ -1,13 +1,10 @@
 // The cases in which only the user knows whether rows of the files are orders that rfmd already has.
+import Guesser
 import Model
 import Tables
 
 package struct OrderConflict: Sendable {
-    package enum Kind: String, CaseIterable, Sendable {
-        case zone, grouping, number, buyer, repeated
-    }
-
-    let kind: Kind
+    let kind: ConflictAnswers.Kind
     let count: Int
     let example: OrderPairing.Pair
     /// What the import does without an answer.
@@ -51,38 +48,15 @@ package struct OrderConflict: Sendable {
 
 /// The values of `--earlier`, and the conflicts that they leave open.
 package struct OrderConflicts: Sendable {
-    private(set) var answers: [OrderConflict.Kind: Bool] = [:]
-    package private(set) var cancelsMissing = false
-    /// Whether an open conflict stops the import. Otherwise it is only a warning.
-    package var asks = false
+    package let answers: ConflictAnswers
     package private(set) var open: [OrderConflict] = []
 
-    package mutating func addAnswers(_ list: String) throws(Refusal) {
-        for entry in list.split(separator: ",") {
-            let parts = entry.split(separator: "=").map(String.init)
-            if parts.count == 2, let kind = OrderConflict.Kind(rawValue: parts[0]),
-                ["same", "separate"].contains(parts[1])
-            {
-                answers[kind] = parts[1] == "same"
-            } else if entry == "missing=cancel" {
-                cancelsMissing = true
-            } else if entry == "ask" {
-                asks = true
-            } else {
-                let kinds = OrderConflict.Kind.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Refusal(
-                    "--earlier: '\(entry)' is not ask, missing=cancel, CASE=same or CASE=separate. The cases are \(kinds)"
-                )
-            }
-        }
-    }
-
     /// Returns the user's answer. Without one, it notes the conflict and returns the assumption.
-    mutating func isSame(_ kind: OrderConflict.Kind, _ pairs: [OrderPairing.Pair], assuming isLikely: Bool) -> Bool {
+    mutating func isSame(_ kind: ConflictAnswers.Kind, _ pairs: [OrderPairing.Pair], assuming isLikely: Bool) -> Bool {
         guard let example = pairs.first else { return false }
-        if answers[kind] == nil {
+        if answers.isSame[kind] == nil {
             open.append(OrderConflict(kind: kind, count: pairs.count, example: example, assumesSame: isLikely))
         }
-        return answers[kind] ?? isLikely
+        return answers.isSame[kind] ?? isLikely
     }
 }

@@ -1,5 +1,6 @@
 // The ledger of an import, which collects the orders and returns from all tables as their rows are read. Memory use
 // grows with the number of orders, not with the size of the files.
+import Guesser
 import Intake
 import Model
 import Tables

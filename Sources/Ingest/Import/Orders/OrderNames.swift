@@ -1,5 +1,6 @@
 // Keeps the other names of the imported orders, by which another table or a live source may know the same sale.
 import Codec
+import Guesser
 import Intake
 import Tables
 

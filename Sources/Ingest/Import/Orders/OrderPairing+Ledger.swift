@@ -1,4 +1,5 @@
 // Describes orders for `OrderPairing`, and carries its result over to the ids and the returns in the ledger.
+import Guesser
 import Intake
 import Model
 

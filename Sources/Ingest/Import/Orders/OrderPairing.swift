@@ -1,5 +1,6 @@
 // Pairs the files' orders with those that rfmd has stored for the same days or numbers (docs/import.md, "When a file
 // disagrees with earlier ones"). The steps go from certain to doubtful, and each sees only what the earlier ones left.
+import Guesser
 import Model
 
 struct OrderPairing {
@@ -50,10 +51,10 @@ struct OrderPairing {
     /// `old` is sorted by time.
     init(
         new: [Item], old: [Item], _ stored: [EarlierOrder], _ ledger: OrderLedger, _ tables: [ParsedTable],
-        _ conflicts: OrderConflicts
+        _ answers: ConflictAnswers
     ) {
         (self.new, self.old, self.stored) = (new, old, stored)
-        (self.ledger, self.tables, self.conflicts) = (ledger, tables, conflicts)
+        (self.ledger, self.tables, conflicts) = (ledger, tables, OrderConflicts(answers: answers))
         offset = Int64(new.last.map { ledger.orders[$0.index].offsetQuarterHours } ?? 0) * Order.quarterHour
         // An earlier regrouping has left ids with other amounts and cancelled ones, which must not hide the next.
         pairEqualOrders(cancelled: false)
@@ -207,18 +208,20 @@ struct OrderPairing {
         }
         // Ids with a date show that the shop's tills have shared numbers before, so it is not asked every week.
         let isUsual = found.count > 2 && all.count(where: { counts($0) && $0.id != $0.number }) > 2
-        guard isUsual && conflicts.answers[.number] == nil else { return settle(.number, found, assuming: false) }
+        guard isUsual && conflicts.answers.isSame[.number] == nil else {
+            return settle(.number, found, assuming: false)
+        }
         new += found.map { $0.new }
     }
 
-    private mutating func settle(_ kind: OrderConflict.Kind, _ found: [Pair], assuming isLikely: Bool) {
+    private mutating func settle(_ kind: ConflictAnswers.Kind, _ found: [Pair], assuming isLikely: Bool) {
         guard conflicts.isSame(kind, found, assuming: isLikely) else {
             new += found.map { $0.new }
             return
         }
         pairs += found
         // Only the user's own answer takes an order from a customer.
-        for (own, other) in found where conflicts.answers[kind] != nil && own.person != other.person {
+        for (own, other) in found where conflicts.answers.isSame[kind] != nil && own.person != other.person {
             moved.insert(own.index)
             updateTimes[own.index] = stored[other.index].updatedAt
             replaced.append(other)

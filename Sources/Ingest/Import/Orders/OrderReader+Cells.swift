@@ -1,5 +1,6 @@
 // Parses the cells of one row of an imported table: the customer, the time, the amount and the status. A guest is a
 // buyer without a customer id. An order is "open" if it is unpaid or undecided, and it "counts" if it is a sale.
+import Guesser
 import Model
 import Tables
 

@@ -1,6 +1,7 @@
 // Finds the order that a row of an imported table belongs to. An order is identified by its index in the ledger, which
 // collects the orders of all tables. A guest is a buyer who has a name but no customer id.
 import Codec
+import Guesser
 import Model
 import Tables
 

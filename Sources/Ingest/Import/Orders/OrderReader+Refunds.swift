@@ -1,5 +1,6 @@
 // Reads the rows of a table of refunds into the ledger, as returns. `FinalOrders` subtracts them from their orders.
 import Codec
+import Guesser
 import Tables
 
 extension OrderReader {

@@ -1,4 +1,5 @@
 // Reads remarks such as `cancelled`, with which someone has struck an order off a hand-kept table.
+import Guesser
 import Tables
 
 extension OrderReader {

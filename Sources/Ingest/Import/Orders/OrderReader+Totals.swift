@@ -1,5 +1,6 @@
 // Reads the rows below an order whose product mentions a total. `Order total` adds up the rows above it, whereas
 // `Shipping total` and `Total Care Shampoo` are further items. Unless the sum shows which it is, the import asks.
+import Guesser
 import Tables
 
 extension OrderReader {

@@ -1,6 +1,7 @@
 // Reads the rows of one imported table into the order ledger, which collects the orders of all tables. Each row is also
 // counted in the reconciliation, which verifies that no row or amount is lost.
 import Codec
+import Guesser
 import Tables
 
 final class OrderReader {

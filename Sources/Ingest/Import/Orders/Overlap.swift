@@ -1,5 +1,6 @@
 // Detects imported tables that list the same sales under different numbers, such as invoices and their payments. Only
 // tables with different layouts are compared. A table's layout is its list of columns.
+import Guesser
 import Intake
 import Tables
 

@@ -1,5 +1,6 @@
 // Keeps a refund from being subtracted twice when both a table of refunds and another table report it. The orders and
 // each layout of refund tables give their own sum for an order, and the largest sum counts.
+import Guesser
 import Tables
 
 struct ShownRefunds {

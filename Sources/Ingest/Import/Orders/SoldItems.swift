@@ -1,5 +1,6 @@
 // Finds the order and the price of a returned item in the tables that list the sold items.
 import Codec
+import Guesser
 import Tables
 
 struct SoldItems {

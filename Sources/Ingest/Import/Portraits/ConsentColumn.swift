@@ -1,16 +1,8 @@
 // Reads one column that says whether customers may be contacted. It counts the distinct values for the report, and
 // never guesses what one of them means.
+import Guesser
 import Model
 import Tables
-
-/// What a value says about a consent. The raw value is the option that lists such values.
-package enum ConsentMeaning: String, CaseIterable, Sendable {
-    case grant = "grants"
-    case refusal = "refusals"
-    case nothing = "undecided"
-
-    var text: String { self == .grant ? "granted" : self == .refusal ? "refused" : "no statement" }
-}
 
 final class ConsentColumn {
     let index: Int
@@ -82,7 +74,7 @@ final class ConsentColumn {
 
     private func knownMeaning(of value: String) -> ConsentMeaning? {
         let word = ConsentHeader.compact(value)
-        if let isYes = Self.yesOrNo(value, beside: Array(table.profiles[index].valueCounts.keys)) {
+        if let isYes = ConsentHeader.yesOrNo(value, beside: Array(table.profiles[index].valueCounts.keys)) {
             switch polarity {
             case .optIn: return isYes ? .grant : isCheckoutBox ? .nothing : .refusal
             // Somebody who has not opted out has not thereby agreed.
@@ -97,24 +89,6 @@ final class ConsentColumn {
         }
         if polarity == .optIn && ConsentColumn.grants.contains(word) { return .grant }
         return ConsentColumn.undecided.contains(word) ? .nothing : nil
-    }
-
-    /// Reads a word or a mark. `others` are the values of the same column.
-    static func yesOrNo(_ value: String, beside others: [String]) -> Bool? {
-        func plain(_ text: String) -> String {
-            String(String(text.unicodeScalars.filter { $0 != "\u{FE0F}" }).map(\.halfWidth)).lowercased()
-        }
-        func isBeside(_ marks: [String]) -> Bool { others.contains { marks.contains(plain($0)) } }
-        let text = plain(value)
-        let ticks = ["✓", "✔", "√", "☑", "✅", "○", "◯", "〇", "⭕"]
-        let crosses = ["x", "×", "✗", "✘", "✕", "✖", "❌"]
-        // A cross ticks a box in some countries, and means no in others.
-        if crosses.contains(text) { return isBeside(ticks + ["o"]) ? false : nil }
-        // `O` is a circle or the French "oui", but it can also stand for "out".
-        if text == "o" { return isBeside(crosses + ["n"]) ? true : nil }
-        if (ticks + ["t", "on", "wahr", "vrai", "verdadero", "vero", "waar", "あり"]).contains(text) { return true }
-        if ["f", "off", "falsch", "faux", "falso", "onwaar", "nao", "なし"].contains(text) { return false }
-        return ColumnProfile.yesOrNo(text)
     }
 
     private static let subscriptions = ConsentHeader.list(
@@ -174,14 +148,6 @@ final class ConsentColumn {
                     }
                 ).about(table, column: header, example: value)
             })
-    }
-}
-
-extension ColumnProfile {
-    /// True for a column of a few states, of which one is an opt-out whatever the header says.
-    var hasUnsubscribes: Bool {
-        valueCounts.count <= 8
-            && valueCounts.keys.contains { ["unsubscribed", "optedout", "optout"].contains(ConsentHeader.compact($0)) }
     }
 }
 

@@ -1,6 +1,7 @@
 // Imports portraits (customer profiles). It decides which customer attributes and order dimensions are read, and turns
 // a customer export into `profile` events.
 import Codec
+import Guesser
 import Model
 import Tables
 

@@ -1,5 +1,6 @@
 // Reads a list of people who have all opted out (`--opt-outs`), and turns it into refusals. Only the email addresses are
 // read, so the list needs no header.
+import Guesser
 import Model
 import Tables
 

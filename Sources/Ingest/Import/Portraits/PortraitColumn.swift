@@ -1,6 +1,7 @@
 // Reads one customer attribute (such as `region`) or order dimension (such as `category`) from the rows of an imported
 // table, and converts its values to the forms that rfmd's input events use.
 import Codec
+import Guesser
 import Model
 import Tables
 

@@ -1,5 +1,6 @@
 // Reads the rows of a customer export as profiles (sets of attributes), and assigns each profile the customer id that
 // the imported orders use.
+import Guesser
 import Model
 import Tables
 

@@ -1,5 +1,6 @@
 // Recognises the columns of the standard customer attributes (such as `region` or `email`) and order dimensions (such
 // as `category`) by their headers, in many languages. `PortraitSchema.usual` lists these standard names.
+import Guesser
 import Model
 import Tables
 

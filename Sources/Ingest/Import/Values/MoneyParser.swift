@@ -1,5 +1,6 @@
 // Parses the amounts in the rows of an imported table into minor units, such as cents, and determines their currencies.
 // A currency is represented by its index in the `OrderLedger`, and -1 means none.
+import Guesser
 import Intake
 import Model
 import Tables

@@ -1,4 +1,5 @@
 // Converts the times in rows to timestamps, taking the time zone from the value, from its column or from the user.
+import Guesser
 import Model
 import Tables
 

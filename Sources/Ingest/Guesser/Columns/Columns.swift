@@ -2,8 +2,8 @@
 // their index.
 import Tables
 
-struct Columns {
-    enum Amount: Equatable {
+package struct Columns {
+    package enum Amount: Equatable {
         case column(Int)
         /// The row's unit price times its quantity.
         case product(price: Int, quantity: Int)
@@ -11,24 +11,24 @@ struct Columns {
         case parts(plus: [Int], minus: [Int])
 
         /// The columns that hold money.
-        var columns: [Int] {
+        package var columns: [Int] {
             switch self {
             case .column(let column), .product(let column, _): [column]
             case .parts(let plus, let minus): plus + minus
             }
         }
 
-        var quantity: Int? { if case .product(_, let quantity) = self { quantity } else { nil } }
+        package var quantity: Int? { if case .product(_, let quantity) = self { quantity } else { nil } }
 
-        init(_ column: Int, times quantity: Int?) {
+        package init(_ column: Int, times quantity: Int?) {
             self = quantity.map { .product(price: column, quantity: $0) } ?? .column(column)
         }
     }
 
     /// How to read a table in which every row is a refund. Its `orderKey` is the refund's own number.
-    struct RefundTable {
+    package struct RefundTable {
         /// The list that a table is an export of. The lists are subtracted in this order.
-        enum Layout: Comparable {
+        package enum Layout: Comparable {
             /// Stands for the returns in the tables of orders.
             case amongOrders
             /// The user says that no other table of refunds has these refunds.
@@ -38,146 +38,146 @@ struct Columns {
         }
 
         /// The yes/no columns, of which one must say yes.
-        var flags: [Int]
+        package var flags: [Int]
         /// True if the rows have no amounts, so that each one refunds its whole order.
-        var listsWholeOrders: Bool
+        package var listsWholeOrders: Bool
         /// True for a table of payments, in which only a minus sign or a status marks a row as a refund.
-        var hasPayments: Bool
-        var layout = Layout.amounts(0)
+        package var hasPayments: Bool
+        package var layout = Layout.amounts(0)
     }
 
-    var refundTable: RefundTable?
+    package var refundTable: RefundTable?
     /// The column that has the same value on all rows of an order. If there is no such column, each row is an order
     /// without a number.
-    var orderKey: Int?
+    package var orderKey: Int?
     /// True if the rows without a number form one order for each customer and day.
-    var groupsByDay = false
+    package var groupsByDay = false
     /// The order id, if it appears only on the first row of each order.
-    var firstRowOrderID: Int?
+    package var firstRowOrderID: Int?
     /// The number that the shop shows for an order, if the table has it beside the id.
-    var shownNumber: Int?
+    package var shownNumber: Int?
     /// The id of the order's payment at the payment provider.
-    var paymentID: Int?
+    package var paymentID: Int?
     /// True for a payment provider's export, whose rows may repeat the orders of a shop.
-    var listsPayments = false
+    package var listsPayments = false
     /// True instead for the export of a provider that belongs to another business.
-    var isSeparate = false
+    package var isSeparate = false
     /// The columns in which a payment names the order that it is for.
-    var paidOrders: [Int] = []
+    package var paidOrders: [Int] = []
     /// A payment's description, which may end in the number of its order.
-    var paymentDescription: Int?
+    package var paymentDescription: Int?
     /// True if different customers share an order number, as when a till restarts at 1 every morning. An order is then
     /// limited to one day.
-    var areNumbersReused = false
+    package var areNumbersReused = false
     /// True if a row without a number is still an order, for example because the number is a payment id.
-    var isNumberOptional = false
+    package var isNumberOptional = false
     /// True if every order in the sample has either one row or several identical rows.
-    var hasOneRowPerOrder = false
+    package var hasOneRowPerOrder = false
     /// True if each row of an order is a separate payment, even if the rows are identical.
-    var rowsAreInstalments = false
+    package var rowsAreInstalments = false
     /// The customer columns in order of preference. The first one that identifies a customer is used.
-    var customers: [Int] = []
+    package var customers: [Int] = []
     /// The first-name and last-name columns, if the first customer column is one of them.
-    var fullName: (given: Int, family: Int)?
+    package var fullName: (given: Int, family: Int)?
     /// The columns that hold a guest's name. A guest is a buyer whose `customers` cells are empty. There are two
     /// columns if the first and last names are separate.
-    var guestName: [Int] = []
+    package var guestName: [Int] = []
     /// All columns with information about the buyer. With `--named-once`, a row inherits the customer of the row above
     /// only if these columns do not name anyone else.
-    var buyerColumns: [Int] = []
+    package var buyerColumns: [Int] = []
     /// The order time columns in order of preference. The first one that holds a time is used.
-    var times: [Int] = []
+    package var times: [Int] = []
     /// The time of day, if it has a separate column.
-    var timeOfDay: Int?
-    var zone: Int?
+    package var timeOfDay: Int?
+    package var zone: Int?
     /// The other time columns whose values are earlier than the export time.
-    var pastTimes: [Int] = []
-    var amount: Amount
+    package var pastTimes: [Int] = []
+    package var amount: Amount
     /// True if the user gave the amount as a sum and difference of columns.
-    var hasStatedSum = false
+    package var hasStatedSum = false
     /// Other readings of the amount that the numbers allow.
-    var rivalAmounts: [Amount] = []
+    package var rivalAmounts: [Amount] = []
     /// Warnings that the numbers speak against a column that an option names.
-    var doubts: [String] = []
+    package var doubts: [String] = []
     /// The total column, if the amount column holds the amount paid. The total is negative on credit notes.
-    var creditNoteTotal: Int?
+    package var creditNoteTotal: Int?
     /// The amount refunded so far.
-    var refunded: Int?
+    package var refunded: Int?
     /// The order total after refunds.
-    var remaining: Int?
+    package var remaining: Int?
     /// True if 0 in `remaining` means that nothing was refunded, rather than that nothing is left.
-    var zeroMeansNoRefund = false
+    package var zeroMeansNoRefund = false
     /// The time of the refund, or of the last one if there were several.
-    var refundedAt: Int?
+    package var refundedAt: Int?
     /// A list of refunds in one cell, such as `amount:10.00|date:…;amount:5.00|…`.
-    var refundList: Int?
+    package var refundList: Int?
     /// The quantity returned for the row's item.
-    var returnedQuantity: Int?
+    package var returnedQuantity: Int?
     /// A yes/no column. Yes means a full refund, unless another column gives the refunded amount.
-    var isReturned: Int?
-    var currency: Int?
-    var statuses: [Int] = []
+    package var isReturned: Int?
+    package var currency: Int?
+    package var statuses: [Int] = []
     /// The status columns that say what kind of transaction a row is, such as a sale or a refund.
-    var typeColumns: [Int] = []
+    package var typeColumns: [Int] = []
     /// The status column that contains the values of `--sales`.
-    var salesOptionColumn: Int?
+    package var salesOptionColumn: Int?
     /// The status columns that describe the payment.
-    var paymentStatuses: Set<Int> = []
+    package var paymentStatuses: Set<Int> = []
     /// The status columns that describe only the row's item.
-    var itemStatuses: Set<Int> = []
+    package var itemStatuses: Set<Int> = []
     /// The status columns that matter only if they report a cancellation or return. An order that awaits shipment still
     /// counts.
-    var deliveryStatuses: Set<Int> = []
+    package var deliveryStatuses: Set<Int> = []
     /// True if the rows are invoices, so that the status "sent" refers to the invoice and not to a shipment.
-    var rowsAreInvoices = false
+    package var rowsAreInvoices = false
     /// A time or a mark that is present if the order was paid. It is used when no status shows whether the order was
     /// paid.
-    var paidAt: Int?
+    package var paidAt: Int?
     /// A yes/no column for whether the order was paid.
-    var isPaid: Int?
+    package var isPaid: Int?
     /// The amount paid so far.
-    var paid: Int?
+    package var paid: Int?
     /// The amount that is still outstanding.
-    var owed: Int?
+    package var owed: Int?
     /// PayPal's `Balance Impact` column, which says `Memo` if no money moved.
-    var balanceImpact: Int?
-    var cancelledAt: Int?
+    package var balanceImpact: Int?
+    package var cancelledAt: Int?
     /// A yes/no column for whether the order was cancelled.
-    var isCancelled: Int?
+    package var isCancelled: Int?
     /// The columns of remarks, which matter only if a cell is a word for "cancelled".
-    var remarks: [Int] = []
+    package var remarks: [Int] = []
     /// The one of `statuses` that tells a ledger's sales from the money paid in. It does not show that a sale was paid.
     var entryKind: Int?
-    var product: Int?
-    var quantity: Int?
+    package var product: Int?
+    package var quantity: Int?
     /// The discounts that remain to be deducted from `amount`.
-    var discounts: [Discount] = []
-    var shipping: Int?
+    package var discounts: [Discount] = []
+    package var shipping: Int?
     /// The column that marks test orders, and the value that indicates a test order.
-    var test: (column: Int, valueForTests: Bool)?
+    package var test: (column: Int, valueForTests: Bool)?
     /// The unit price, if the table also has an amount column.
-    var price: Int?
+    package var price: Int?
     /// The number of the sale that a refund refers to.
-    var originalOrderNumber: Int?
+    package var originalOrderNumber: Int?
     /// Why each column was chosen. Columns that were chosen by name have no entry.
-    var reasons: [Int: String] = [:]
+    package var reasons: [Int: String] = [:]
 
     /// True if some status column says whether an order counts, and not merely whether it was cancelled or returned.
-    var hasStatus: Bool { statuses.contains { !deliveryStatuses.contains($0) && $0 != entryKind } }
+    package var hasStatus: Bool { statuses.contains { !deliveryStatuses.contains($0) && $0 != entryKind } }
 
     /// The amount's only column, or the first one of the user's sum. Unlike a price, it may be an order's total.
-    var mainAmount: Int? {
+    package var mainAmount: Int? {
         if case .column(let column) = amount { return column }
         return hasStatedSum ? amount.columns[0] : nil
     }
 
     /// The columns that determine an order's amount and refunds. The first one is the main amount or the unit price.
-    var amounts: [Int] {
+    package var amounts: [Int] {
         amount.columns + [refunded, remaining, shipping].compactMap { $0 } + discounts.map(\.column)
     }
 
     /// The columns that are used to describe an order, in file order.
-    var used: [Int] {
+    package var used: [Int] {
         let singleColumns = [
             orderKey, firstRowOrderID, timeOfDay, zone, refunded, refundList, currency, paidAt, isPaid, isCancelled,
             cancelledAt,
@@ -185,5 +185,21 @@ struct Columns {
             fullName?.given, fullName?.family,
         ].compactMap { $0 }
         return Set(singleColumns + customers + guestName + times + amounts + statuses).sorted()
+    }
+}
+
+extension Columns.Amount {
+    /// The value of `--amount` that chooses these columns.
+    package func option(_ names: [ColumnName]) -> String {
+        quantity == nil ? formula { names[$0].text }.replacing(" − ", with: " - ") : names[columns[0]].text
+    }
+
+    package func formula(_ term: (Int) -> String) -> String {
+        switch self {
+        case .column(let column): term(column)
+        case .product(let price, let quantity): "\(term(price)) × \(term(quantity))"
+        case .parts(let plus, let minus):
+            ([plus.map(term).joined(separator: " + ")] + minus.map(term)).joined(separator: " − ")
+        }
     }
 }

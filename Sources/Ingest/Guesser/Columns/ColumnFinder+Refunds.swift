@@ -170,7 +170,7 @@ extension ColumnFinder {
 
 extension ColumnName {
     /// True for a name such as `Refunded`, but not for `Refundable` or `Refund reason`.
-    var isPlainRefund: Bool {
+    package var isPlainRefund: Bool {
         concepts.subtracting([.order, .item, .laterEvent]) == .returned && !isHypothetical && !hasUnknownWord
             && !isReason
     }

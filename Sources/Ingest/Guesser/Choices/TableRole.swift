@@ -1,7 +1,7 @@
 // What the user says that a table contains (`--table NAME=ROLE`), and the question that asks for it.
 import Tables
 
-enum TableRole: String, CaseIterable {
+package enum TableRole: String, CaseIterable {
     case orders, refunds, payments
     case fullRefunds = "full-refunds"
     case refundsInCents = "refunds-in-cents"
@@ -47,12 +47,12 @@ extension ImportChoices {
     }
 
     /// The role of the table's sheet, or else of its file.
-    func role(of table: Table) -> TableRole? {
+    package func role(of table: Table) -> TableRole? {
         tableRoles[table.ownName.lowercased()] ?? tableRoles[table.file.ownName.lowercased()]
     }
 
     /// Asks which of the `roles` a file or a sheet has. Each choice keeps the roles of the other tables.
-    func question(about name: String, labelled label: String, among roles: [TableRole]) -> Question {
+    package func question(about name: String, labelled label: String, among roles: [TableRole]) -> Question {
         let choices = roles.map { role in
             let all = tableRoles.merging([name.lowercased(): role]) { $1 }.map { "\($0)=\($1.rawValue)" }
             return Question.Choice(
@@ -62,7 +62,7 @@ extension ImportChoices {
     }
 
     /// Returns a refusal that asks which of the `roles` a table has. `columns` offers further choices before them.
-    func refusal(
+    package func refusal(
         _ table: Table, _ problem: String, or roles: [TableRole], columns: Question? = nil,
         kind: FileProblem.Kind = .refunds
     ) -> Refusal {

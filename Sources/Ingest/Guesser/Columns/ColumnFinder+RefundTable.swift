@@ -92,7 +92,7 @@ extension ColumnFinder {
     }
 
     /// Whether a table that names orders may take money off them, although it does not say so in plain words.
-    var mayListRefunds: Bool {
+    package var mayListRefunds: Bool {
         let name = ColumnName(table.ownName)
         if mentionsRefunds || name.has(.cancelled) || name.mentions(ColumnName.reversalWords) { return true }
         // A negative item is a discount, which the order's total includes.
@@ -149,7 +149,7 @@ extension ColumnFinder {
     }
 
     /// The columns whose names allow them to hold the number of the refunded order.
-    var orderReferences: [Int] {
+    package var orderReferences: [Int] {
         names.indices.filter {
             names[$0].hasAny([.order, .invoice, .transaction, .original]) && profiles[$0].example.hasNonzeroDigit
                 && !profiles[$0].isTime && (names[$0].has(.number) || !table.holdsMoney($0))
@@ -158,7 +158,7 @@ extension ColumnFinder {
     }
 
     /// The columns that may identify the returned item or its product, ids first.
-    var itemReferences: [Int] {
+    package var itemReferences: [Int] {
         let all = names.indices.filter {
             names[$0].has(.item) && profiles[$0].filledRows > 0 && !profiles[$0].isTime && !isRefundID($0)
                 && !names[$0].hasAny([.money, .quantity, .status, .returned, .discount, .tax])
@@ -166,7 +166,7 @@ extension ColumnFinder {
         return all.filter { names[$0].has(.number) } + all.filter { !names[$0].has(.number) }
     }
 
-    var returnedQuantity: Int? {
+    package var returnedQuantity: Int? {
         let returned = names.indices.first { column in
             // A bare `Returned` beside a product counts pieces, unless it has decimals.
             let isCount =
@@ -185,7 +185,7 @@ extension ColumnFinder {
     }
 
     /// Returns the amount of a row, or nil if the row stands for a returned item or a whole order.
-    func refundAmount(key: Int?) throws(Refusal) -> Columns.Amount? {
+    package func refundAmount(key: Int?) throws(Refusal) -> Columns.Amount? {
         if choices.role(of: table) == .fullRefunds { return nil }
         let count = returnedQuantity
         func reading(_ column: Int) -> Columns.Amount {
@@ -248,7 +248,7 @@ extension ColumnFinder {
     }
 
     /// Returns the roles of the columns. `blank` is an empty column, which takes the roles that the table lacks.
-    func refundColumns(key: Int?, amount: Columns.Amount?, blank: Int) -> Columns {
+    package func refundColumns(key: Int?, amount: Columns.Amount?, blank: Int) -> Columns {
         let dates =
             names.indices.filter { names[$0].mentionsReturn && profiles[$0].isTime } + ((try? orderTimes()) ?? [])
         let customers = customers()
@@ -281,7 +281,9 @@ extension ColumnFinder {
 
 extension Table {
     /// Returns whether the name of a file or a sheet is one such as `Retouren 2025`, `order_item_refunds` or `退货明细`.
-    static func meansRefunds(_ name: String) -> Bool { subjects(of: name)?.allSatisfy(\.mentionsReturn) == true }
+    package static func meansRefunds(_ name: String) -> Bool {
+        subjects(of: name)?.allSatisfy(\.mentionsReturn) == true
+    }
 
     /// Returns whether the name is one such as `cancelled_orders`, `Stornos` or `已取消订单`.
     fileprivate static func meansCancellations(_ name: String) -> Bool {
@@ -314,7 +316,7 @@ extension Table {
 
 extension ColumnName {
     /// Whether the name is about a return. That includes words which are too vague to mark a refund among orders.
-    var mentionsReturn: Bool {
+    package var mentionsReturn: Bool {
         (has(.returned) || mentions(ColumnName.returnWords)) && !isHypothetical && !mentions(ColumnName.otherReturns)
     }
 

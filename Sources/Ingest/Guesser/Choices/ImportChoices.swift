@@ -25,7 +25,7 @@ package struct ImportChoices: Sendable {
     /// The sheets to read from each workbook, separated by commas, or `all`.
     package var sheet: String?
     /// What each file or sheet contains, by its name in lower case.
-    var tableRoles: [String: TableRole] = [:]
+    package var tableRoles: [String: TableRole] = [:]
     /// When the files were exported, in ms since 1970. The files show each order's state at that time.
     package var exportTime: Int64?
     /// The time zone for times that do not specify one.
@@ -37,7 +37,7 @@ package struct ImportChoices: Sendable {
     package var discounts: DiscountForm?
     /// Which of a payment provider's rows repeat the shop's orders.
     package var overlap: SaleOverlap?
-    package var conflicts = OrderConflicts()
+    package var conflicts = ConflictAnswers()
     /// True for `--overlap none`, with which every table has sales of its own.
     package var keepsSalesApart = false
     /// True if the provider's input has `overlap: none`. That has the same effect, if a table has payments.
@@ -50,12 +50,12 @@ package struct ImportChoices: Sendable {
     /// sales.
     package var nonSaleStatuses: [String] = []
     /// What the user says that the values of consent columns mean, by `consentKey`.
-    private(set) var consentValues: [String: ConsentMeaning] = [:]
+    package private(set) var consentValues: [String: ConsentMeaning] = [:]
     /// What the user says that values mean for their rows, by `subject(ofMeaning:)`.
     var meanings: [String: RowMeaning] = [:]
 
     /// The value of `--order` that makes one order of a customer's rows of one day.
-    static let customerDay = "customer-day"
+    package static let customerDay = "customer-day"
     var groupsByDay: Bool { columns[.order] == Self.customerDay }
 
     package init() {}
@@ -72,10 +72,10 @@ package struct ImportChoices: Sendable {
         }
     }
 
-    static func consentKey(_ entry: String) -> String { key(entry).filter { $0 != "," } }
+    package static func consentKey(_ entry: String) -> String { key(entry).filter { $0 != "," } }
 
     /// Returns the column that the user chose for `role`, or nil if no column was chosen or this table lacks it.
-    func column(_ role: Role, in table: Table) -> Int? {
+    package func column(_ role: Role, in table: Table) -> Int? {
         guard let requested = columns[role], !isDeclaredAbsent(role) else { return nil }
         if role == .amount, let sum = sum(in: table) { return sum.columns[0] }
         return table.column(named: requested) ?? (role == .buyer ? fullNameColumns(in: table)?.given : nil)
@@ -111,7 +111,7 @@ package struct ImportChoices: Sendable {
     }
 
     /// Returns whether the user said that no column has this role.
-    func isDeclaredAbsent(_ role: Role) -> Bool {
+    package func isDeclaredAbsent(_ role: Role) -> Bool {
         role.isOptional && columns[role]?.lowercased() == "none" || role == .order && groupsByDay
     }
 
@@ -134,7 +134,7 @@ package struct ImportChoices: Sendable {
     }
 
     /// Throws if no table has the column that the user chose for `role`, because the name is probably a typo.
-    func check(_ role: Role, against tables: [Table]) throws(Refusal) {
+    package func check(_ role: Role, against tables: [Table]) throws(Refusal) {
         guard let requested = columns[role], !isDeclaredAbsent(role), let first = tables.first,
             tables.allSatisfy({ column(role, in: $0) == nil })
         else { return }
@@ -147,4 +147,13 @@ package struct ImportChoices: Sendable {
             "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) The columns are \(all.joined(separator: ", "))",
             asking: [.column(role, in: first)])
     }
+}
+
+/// What a value says about a consent. The raw value is the option that lists such values.
+package enum ConsentMeaning: String, CaseIterable, Sendable {
+    case grant = "grants"
+    case refusal = "refusals"
+    case nothing = "undecided"
+
+    package var text: String { self == .grant ? "granted" : self == .refusal ? "refused" : "no statement" }
 }

@@ -22,7 +22,7 @@ final class LookupRows: RowSource {
 
 extension Table {
     /// Returns this table with further columns. `note` is added to the description of its format.
-    func appending(
+    package func appending(
         _ names: [String], note: String = "", _ appendCells: @escaping (_ original: Row, _ extended: Row) -> Void
     ) throws(Refusal) -> Table {
         let extended = try Table(
@@ -49,7 +49,7 @@ extension Table {
 }
 
 extension Row {
-    func appendCell(_ text: String, isNumber: Bool = false) {
+    package func appendCell(_ text: String, isNumber: Bool = false) {
         append(Array(text.utf8))
         endCell(isNumber: isNumber)
     }

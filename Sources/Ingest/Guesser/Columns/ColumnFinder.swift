@@ -5,22 +5,26 @@
 // The finder judges each column by its name and by its profile, which counts the kinds of value in all rows. It compares columns with each other in the table's sample.
 import Tables
 
-struct ColumnFinder {
-    let table: Table
+package struct ColumnFinder {
+    package let table: Table
     let choices: ImportChoices
     let refusals: Refusals
 
-    var names: [ColumnName] { table.columns }
+    package init(table: Table, choices: ImportChoices, refusals: Refusals) {
+        (self.table, self.choices, self.refusals) = (table, choices, refusals)
+    }
+
+    package var names: [ColumnName] { table.columns }
     var profiles: [ColumnProfile] { table.profiles }
 
-    enum Classification {
+    package enum Classification {
         case orders(Columns)
         /// The table has no orders. The string explains why, and the questions ask the user for the missing columns.
         case none(NonOrderKind, String, [Question] = [])
     }
 
     /// The kind of a table that has no orders.
-    enum NonOrderKind: Equatable {
+    package enum NonOrderKind: Equatable {
         /// The table has one row per customer.
         case customers
         /// The table has no purchases. For example, it lists products, stock, prices or order line items.
@@ -28,7 +32,7 @@ struct ColumnFinder {
         case unclear
     }
 
-    func find() throws(Refusal) -> Classification {
+    package func find() throws(Refusal) -> Classification {
         if table.lentColumn.map({ ColumnName($0).hasAny(.money) }) == true {
             return .none(.noPurchases, "it is a price list")
         }
@@ -89,7 +93,7 @@ struct ColumnFinder {
     /// Returns a best guess at the columns of a table that was refused. The import uses the guess only to find out
     /// which other options the user must pass. If the customer or amount column is unclear, this method picks one.
     /// Returns nil if the table has no times or no numbers.
-    func assumedColumns() -> Columns? {
+    package func assumedColumns() -> Columns? {
         guard let times = try? orderTimes(), !times.isEmpty,
             let amount = (try? amount()) ?? table.possibleAmounts.first.map(Columns.Amount.column)
         else { return nil }
@@ -98,6 +102,15 @@ struct ColumnFinder {
         columns.orderKey = orderNumbers(time: times.first).key
         findCustomerAndTimeParts(&columns)
         findSecondaryColumns(&columns)
+        return columns
+    }
+
+    /// The columns of a table of items that is not joined, because its orders have totals of their own.
+    package var itemColumns: Columns? {
+        guard let key = table.column(named: "order id") ?? namedOrderKey, !names[key].has(.item) else { return nil }
+        var columns = Columns(customers: [], times: [], amount: (try? amount()) ?? .parts(plus: [], minus: []))
+        (columns.orderKey, columns.quantity) = (key, quantity)
+        if !columns.amounts.isEmpty { try? findDiscounts(&columns) }
         return columns
     }
 
@@ -139,7 +152,7 @@ struct ColumnFinder {
     }
 
     /// Returns the column that the user named for a role if this table has it, or else the one that its layout fixes.
-    func userColumn(for role: ImportChoices.Role) -> Int? {
+    package func userColumn(for role: ImportChoices.Role) -> Int? {
         if choices.isDeclaredAbsent(role) { return nil }
         if role == .amount, let total = table.analytics?.total { return total }
         return choices.column(role, in: table) ?? (table.rows as? AccountRows)?.roles[role]

@@ -2,9 +2,9 @@
 // out before the columns are profiled, so that the shop's suppliers and their statuses do not affect the reading.
 import Tables
 
-final class AccountRows: RowSource {
+package final class AccountRows: RowSource {
     private let rows: any RowSource
-    let flow: CashFlow
+    package let flow: CashFlow
     private let meanings: StatedMeanings
     /// Whether the rows have the numbers of orders, and not those of their own vouchers.
     private let namesOrders: Bool
@@ -18,7 +18,7 @@ final class AccountRows: RowSource {
     private(set) var roles: [ImportChoices.Role: Int]
 
     /// The column that marks the spending.
-    var spendingColumn: Int? { flow.column }
+    package var spendingColumn: Int? { flow.column }
 
     private init?(_ table: Table, _ choices: ImportChoices) {
         (rows, flow, bill) = (table.rows, CashFlow(table, choices), PaymentBill(table.columns))
@@ -50,12 +50,12 @@ final class AccountRows: RowSource {
             header: (table.headerRow, table.columns.map(\.text)), isContinuation: table.isContinuation) ?? table
     }
 
-    func rewind() throws(Refusal) {
+    package func rewind() throws(Refusal) {
         isInSummary = false
         try rows.rewind()
     }
 
-    func next() throws(Refusal) -> Row? {
+    package func next() throws(Refusal) -> Row? {
         guard let row = try rows.next() else { return nil }
         if row.isBlank { return row }
         let followsSummary = isInSummary

@@ -2,13 +2,13 @@
 import Tables
 
 /// A file or a zip entry that holds tables. Shops reuse the names of their exports, so files are compared by identity.
-final class TableFile {
+package final class TableFile {
     /// The name without folders, such as `orders.csv` or `all.zip: orders.csv`.
-    let name: String
+    package let name: String
     /// The name with its folders, such as `jan/orders.csv` or `all.zip: jan/orders.csv`.
     let path: String
     /// Whether another file of the import has the same name. Messages then show the path.
-    var hasNamesake = false
+    package var hasNamesake = false
 
     init(name: String, path: String) { (self.name, self.path) = (name, path) }
 
@@ -25,27 +25,27 @@ final class TableFile {
     }
 }
 
-final class Table {
-    let file: TableFile
+package final class Table {
+    package let file: TableFile
     /// The name of the sheet, or nil if the file has only one sheet.
-    let sheet: String?
-    let rows: any RowSource
+    package let sheet: String?
+    package let rows: any RowSource
     /// Whether this table continues the one above it in the same sheet, with a different column layout.
-    let isContinuation: Bool
+    package let isContinuation: Bool
     /// A description of the file format for the report, such as the encoding and the separator.
-    let format: String
+    package let format: String
     /// The row number of the header.
-    let headerRow: Int
-    let columns: [ColumnName]
+    package let headerRow: Int
+    package let columns: [ColumnName]
     /// The non-empty cells above the header.
-    let titles: [String]
-    private(set) var profiles: [ColumnProfile] = []
+    package let titles: [String]
+    package private(set) var profiles: [ColumnProfile] = []
     /// All rows of a short table. Of a long one, rows from all its parts and of every kind, as `RowSampler` chooses them.
-    private(set) var sample: [[String]] = []
+    package private(set) var sample: [[String]] = []
     /// The original row number of each row in `sample`.
-    private(set) var sampleRowNumbers: [Int] = []
+    package private(set) var sampleRowNumbers: [Int] = []
     /// The columns of each row in `sample` that repeat a merged cell or a joined order, and so are not added again.
-    private(set) var sampleCopies: [[Int]] = []
+    package private(set) var sampleCopies: [[Int]] = []
     /// The number of the last row that may be another header.
     private(set) var lastHeaderRow = 0
     /// The number of the first row in which a comma has split a cell, if the currency has cents and if it has none.
@@ -54,14 +54,14 @@ final class Table {
     private let headerCells: [[UInt8]]
     private let headerHashes: Set<UInt64>
     /// The name of the column that was copied into an order table.
-    var lentColumn: String?
+    package var lentColumn: String?
     /// Whether every row is a refund or a return. `TableSelection` decides this.
-    var listsRefunds = false
+    package var listsRefunds = false
     /// Whether every row is a cancelled order. `TableSelection` decides this.
-    var listsCancellations = false
+    package var listsCancellations = false
     /// Set if this is WooCommerce's own export.
-    var analytics: AnalyticsExport?
-    private(set) var parsed = ParsedSample([])
+    package var analytics: AnalyticsExport?
+    package private(set) var parsed = ParsedSample([])
 
     /// The number of rows that are sampled evenly. A very wide table has fewer, to save memory.
     var evenSampleRows: Int { columns.count > 200 ? Table.previewRows : 5_000 }
@@ -106,11 +106,11 @@ final class Table {
 
     /// Returns whether the row is blank, a total, a section heading such as a month, or a repeat of the header.
     /// `hasTime` saves the slow test for a total if the row is known to have a date.
-    func isDecoration(_ row: Row, hasTime: Bool = false) -> Bool {
+    package func isDecoration(_ row: Row, hasTime: Bool = false) -> Bool {
         row.isBlank || !hasTime && row.isTotalRow || columns.count > 3 && row.filledCount == 1 || isRepeatedHeader(row)
     }
 
-    func isRepeatedHeader(_ row: Row) -> Bool {
+    package func isRepeatedHeader(_ row: Row) -> Bool {
         let same = zip(0..<row.count, headerCells).count { !$1.isEmpty && row[$0].elementsEqual($1) }
         return same > 1 && same * 2 > row.filledCount
     }
@@ -124,7 +124,7 @@ final class Table {
 
     /// Returns true if the column is empty in the first 5,000 rows, or in the first half of a shorter table. The export
     /// gained it later, so it cannot give the amount or the time of every order.
-    func beginsLate(_ column: Int) -> Bool {
+    package func beginsLate(_ column: Int) -> Bool {
         let profile = profiles[column]
         let emptyRows = min(profile.firstRow - headerRow - 1, profile.rows - profile.filledRows)
         // In a short table, the empty rows may be the items of one order, above its total.
@@ -132,42 +132,42 @@ final class Table {
     }
 
     /// Rewinds to the first row below the header.
-    func rewind() throws(Refusal) {
+    package func rewind() throws(Refusal) {
         try rows.rewind()
         while let row = try rows.next(), row.number < headerRow {}
     }
 
     /// Returns the number of non-blank rows below the header.
-    func countRows() throws(Refusal) -> Int {
+    package func countRows() throws(Refusal) -> Int {
         try rewind()
         return try rows.countRemaining()
     }
 
     /// The table's name in messages: the file name, such as `orders.csv`, and the sheet if there is one.
-    var name: String { file.label(sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
+    package var name: String { file.label(sheet: sheet) + (isContinuation ? ", from row \(headerRow)" : "") }
 
     /// The order tables that this table of items or payments is joined with.
-    var orderTables: [Table] { (rows as? JoinedRows)?.orders.tables ?? [] }
+    package var orderTables: [Table] { (rows as? JoinedRows)?.orders.tables ?? [] }
 
     /// The orders that this table is joined with, if it lists their payments.
-    var paidOrders: OrderRows? { (rows as? JoinedRows).flatMap { $0.listsPayments ? $0.orders : nil } }
+    package var paidOrders: OrderRows? { (rows as? JoinedRows).flatMap { $0.listsPayments ? $0.orders : nil } }
 
     /// Returns whether both tables are parts of one sheet.
-    func isInSameSheet(as other: Table) -> Bool { file === other.file && sheet == other.sheet }
+    package func isInSameSheet(as other: Table) -> Bool { file === other.file && sheet == other.sheet }
 
     /// Whether the name of the file or sheet shows that the table lists price quotations or abandoned checkouts, which
     /// are not purchases.
-    var isQuotationOrCartTable: Bool {
+    package var isQuotationOrCartTable: Bool {
         let words = Table.distinctiveWords(of: ownName)
         return !words.isEmpty && words.allSatisfy(Table.quoteNames.contains)
             || ["abandoned", "checkouts export"].contains(where: ColumnName.normalised(ownName).contains)
     }
 
     /// The name of the sheet or file. For a file in a zip archive, the archive's name is omitted.
-    var ownName: String { sheet ?? file.ownName }
+    package var ownName: String { sheet ?? file.ownName }
 
     /// Returns the normalised words of a file's or a sheet's name, without numbers, months and the extension.
-    static func distinctiveWords(of name: String) -> [String] {
+    package static func distinctiveWords(of name: String) -> [String] {
         ColumnName.normalised(name).replacing("credit ", with: "credit").split(separator: " ").map(String.init).filter {
             !fileExtensions.contains($0) && !$0.allSatisfy(\.isNumber) && TimeWords.month(named: $0) == nil
         }
@@ -178,14 +178,14 @@ final class Table {
         "angebote", "quotes", "quotations", "devis", "presupuestos", "preventivi", "orcamentos", "offertes", "見積", "报价",
     ]
 
-    func column(named requested: String) -> Int? { columns.index(named: requested) }
+    package func column(named requested: String) -> Int? { columns.index(named: requested) }
 
-    func hasOnlyWholeNumbers(in column: Int) -> Bool {
+    package func hasOnlyWholeNumbers(in column: Int) -> Bool {
         sample.allSatisfy { $0[column].isEmpty || Int($0[column]) != nil }
     }
 
     /// Returns whether both tables have the same columns, and so come from the same kind of export.
-    func hasSameColumns(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
+    package func hasSameColumns(_ other: Table) -> Bool { columns.map(\.text) == other.columns.map(\.text) }
 
     /// Finds the header: the row with the most recognised column names (orders, customers, times, amounts). If there is
     /// no such row, falls back to the row of words just above the first date.
@@ -227,7 +227,7 @@ final class Table {
 extension Table {
     /// Throws if a comma has split a cell of this table, or of the orders and items from which it is composed. A price
     /// list needs a call of its own.
-    func refuseSplitCells(hasCents: Bool) throws(Refusal) {
+    package func refuseSplitCells(hasCents: Bool) throws(Refusal) {
         let sources = [(rows as? JoinedRows)?.items, (rows as? LookupRows)?.table].compactMap(\.self) + orderTables
         for source in sources { try source.refuseSplitCells(hasCents: hasCents) }
         guard let splitRow = hasCents ? splitRows.withCents : splitRows.withoutCents else { return }

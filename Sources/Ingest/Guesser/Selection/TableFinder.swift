@@ -2,13 +2,13 @@
 import Model
 import Tables
 
-struct TableFinder {
-    struct Contents {
-        var tables: [Table] = []
+package struct TableFinder {
+    package struct Contents {
+        package var tables: [Table] = []
         /// The sheets and archive entries that may hold orders but could not be read as a table, each with the reason.
-        var unread: [String] = []
+        package var unread: [String] = []
         /// Whether the file has no table, and no date that could be an order's either.
-        var lacksDates = false
+        package var lacksDates = false
 
         mutating func append(_ other: Contents) {
             tables += other.tables
@@ -25,15 +25,15 @@ struct TableFinder {
 
     /// Returns the tables in a file. A list of customers may have too few familiar column names for its header to be
     /// recognised. In that case, `mayListCustomers` makes the first row the header.
-    static func contents(of file: any ImportFile, mayListCustomers: Bool = false, limit: UnpackLimit = UnpackLimit())
-        throws(Refusal) -> Contents
-    {
+    package static func contents(
+        of file: any ImportFile, mayListCustomers: Bool = false, limit: UnpackLimit = UnpackLimit()
+    ) throws(Refusal) -> Contents {
         try TableFinder(mayListCustomers: mayListCustomers, limit: limit)
             .contents(of: file, as: TableFile(name: file.shortName, path: file.name))
     }
 
     /// Returns the file, unpacked if necessary, if it is text. Returns nil for a workbook or a zip archive.
-    static func text(of file: any ImportFile) throws(Refusal) -> (any ImportFile)? {
+    package static func text(of file: any ImportFile) throws(Refusal) -> (any ImportFile)? {
         let name = file.shortName
         let file = try FileFormat(of: file, named: name) == .gzip ? Gzip.unpack(file, as: name, UnpackLimit()) : file
         return try FileFormat(of: file, named: name) == .text ? file : nil

@@ -5,7 +5,7 @@ import Codec
 import Tables
 
 /// The rows of order tables with the same columns, by order number.
-final class OrderRows {
+package final class OrderRows {
     let tables: [Table]
     let key: Int
     private(set) var rows: [Row.Copy] = []

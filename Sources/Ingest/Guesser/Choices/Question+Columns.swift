@@ -2,13 +2,13 @@
 import Tables
 
 extension Question {
-    static let zone = Question(option: "zone", text: "What time zone are the times in?")
+    package static let zone = Question(option: "zone", text: "What time zone are the times in?")
 
-    static func currency(suggestion: String? = nil) -> Question {
+    package static func currency(suggestion: String? = nil) -> Question {
         Question(option: "currency", text: "What currency are the amounts in?", suggestion: suggestion)
     }
 
-    func about(_ table: Table, column: String? = nil, example: String? = nil, kind: String? = nil) -> Question {
+    package func about(_ table: Table, column: String? = nil, example: String? = nil, kind: String? = nil) -> Question {
         var question = self
         (question.table, question.column, question.example) = (table.name, column, example)
         if let kind { question.facts["kind"] = kind }
@@ -24,7 +24,7 @@ extension Question {
     }
 
     /// Asks which of a column's values mark the rows that are no sales.
-    static func nonSales(in table: Table, column: Int, among values: [String]) -> Question {
+    package static func nonSales(in table: Table, column: Int, among values: [String]) -> Question {
         let name = table.columns[column].text
         return .values(
             "no-sales", "Which values of '\(name)' mean that an order is not a sale?", values.map { ($0, "") }
@@ -36,7 +36,8 @@ extension Question {
 
     /// Asks which column has a role. The choices are `candidates` if given, and otherwise every column that could have
     /// the role.
-    static func column(_ role: ImportChoices.Role, in table: Table, among candidates: [Int]? = nil) -> Question {
+    package static func column(_ role: ImportChoices.Role, in table: Table, among candidates: [Int]? = nil) -> Question
+    {
         let columns =
             candidates ?? (role == .amount ? table.plausibleAmounts : nil)
             ?? table.columns.indices.filter { column in
@@ -83,12 +84,12 @@ extension Question {
     }
 
     /// The options of all choices, as they are typed on a command line.
-    var advice: String {
+    package var advice: String {
         choices.map { $0.options.map { "--\($0) \($1.shellQuoted)" }.sorted().joined(separator: " ") }
             .joined(separator: " or ")
     }
 
-    static func sheet(among names: [String], because reason: String = "") -> Question {
+    package static func sheet(among names: [String], because reason: String = "") -> Question {
         values("sheet", "\(reason)Which sheet contains the orders?", names.map { ($0, "") })
     }
 }

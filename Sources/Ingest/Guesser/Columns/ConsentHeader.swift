@@ -1,24 +1,24 @@
 // Recognises the headers of consent columns in many languages, and whether a yes under them grants or refuses.
 import Tables
 
-struct ConsentHeader {
-    enum Polarity {
+package struct ConsentHeader {
+    package enum Polarity {
         case optIn, optOut
         /// The header does not prove what a yes means.
         case unclear
     }
 
-    let polarity: Polarity
+    package let polarity: Polarity
     /// Whether the header alone shows that the column is about being contacted.
-    let isRecognised: Bool
+    package let isRecognised: Bool
     /// The channels and purposes other than email that the header names, such as `sms`.
-    let otherChannels: [String]
+    package let otherChannels: [String]
     private let mentionsMail: Bool
 
-    var coversEmail: Bool { otherChannels.isEmpty || mentionsMail }
+    package var coversEmail: Bool { otherChannels.isEmpty || mentionsMail }
 
     /// `values` decides about a header such as `Unsubscribed via link`, which may state an opt-out or only describe one.
-    init(_ header: String, values: ColumnProfile? = nil) {
+    package init(_ header: String, values: ColumnProfile? = nil) {
         let name = ColumnName.normalised(header).replacing("e mail", with: "email")
             .replacing(" yes no", with: " yes").replacing(" no yes", with: " yes")
         let words = name.split(separator: " ").map(String.init)
@@ -36,7 +36,7 @@ struct ConsentHeader {
         for stem in Self.optInStems { rest = rest.replacing(stem, with: "") }
         let isEvent = has(Self.events)
         let hasYes = values?.valueCounts.keys.contains {
-            ConsentColumn.yesOrNo($0, beside: []) ?? ($0.lowercased() == "x")
+            Self.yesOrNo($0, beside: []) ?? ($0.lowercased() == "x")
         }
         let isFlag = hasYes == true && (values?.valueCounts.count ?? 0) <= 4 && !has(["id", "rate"])
         let isDetail = has(Self.details) && !isFlag && !(isEvent && values?.isSerialTime == true && !has(["id"]))
@@ -56,10 +56,28 @@ struct ConsentHeader {
         }
     }
 
-    static func list(_ text: String) -> [String] { text.split(separator: ",").map { compact(String($0)) } }
+    /// Reads a word or a mark. `others` are the values of the same column.
+    package static func yesOrNo(_ value: String, beside others: [String]) -> Bool? {
+        func plain(_ text: String) -> String {
+            String(String(text.unicodeScalars.filter { $0 != "\u{FE0F}" }).map(\.halfWidth)).lowercased()
+        }
+        func isBeside(_ marks: [String]) -> Bool { others.contains { marks.contains(plain($0)) } }
+        let text = plain(value)
+        let ticks = ["✓", "✔", "√", "☑", "✅", "○", "◯", "〇", "⭕"]
+        let crosses = ["x", "×", "✗", "✘", "✕", "✖", "❌"]
+        // A cross ticks a box in some countries, and means no in others.
+        if crosses.contains(text) { return isBeside(ticks + ["o"]) ? false : nil }
+        // `O` is a circle or the French "oui", but it can also stand for "out".
+        if text == "o" { return isBeside(crosses + ["n"]) ? true : nil }
+        if (ticks + ["t", "on", "wahr", "vrai", "verdadero", "vero", "waar", "あり"]).contains(text) { return true }
+        if ["f", "off", "falsch", "faux", "falso", "onwaar", "nao", "なし"].contains(text) { return false }
+        return ColumnProfile.yesOrNo(text)
+    }
+
+    package static func list(_ text: String) -> [String] { text.split(separator: ",").map { compact(String($0)) } }
 
     /// Returns the text without case, accents, blanks and punctuation.
-    static func compact(_ text: String) -> String { ColumnName.normalised(text).filter { $0 != " " } }
+    package static func compact(_ text: String) -> String { ColumnName.normalised(text).filter { $0 != " " } }
 
     private static let optInStems = (topics + agreements + mail + channels + fillers.filter { $0.utf8.count > 4 })
         .sorted { $0.utf8.count > $1.utf8.count }
@@ -117,4 +135,12 @@ struct ConsentHeader {
     /// A column with one of these words usually only describes an opt-out, or offers one.
     private static let details = list(
         "reason, link, url, token, hash, key, id, ip, campaign, source, method, rate, grund, motif, motivo, 原因, 理由, 사유")
+}
+
+extension ColumnProfile {
+    /// True for a column of a few states, of which one is an opt-out whatever the header says.
+    package var hasUnsubscribes: Bool {
+        valueCounts.count <= 8
+            && valueCounts.keys.contains { ["unsubscribed", "optedout", "optout"].contains(ConsentHeader.compact($0)) }
+    }
 }

@@ -192,5 +192,5 @@ extension String {
         Discount.number(self, contains(",") && !contains(".") ? 0x2C : 0x2E).flatMap(ParsedSample.double).map(abs)
     }
 
-    var hasNonzeroDigit: Bool { contains { $0 >= "1" && $0 <= "9" } }
+    package var hasNonzeroDigit: Bool { contains { $0 >= "1" && $0 <= "9" } }
 }

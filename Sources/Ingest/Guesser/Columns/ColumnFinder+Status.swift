@@ -270,7 +270,7 @@ extension ColumnFinder {
             && profiles[column].valueCounts.keys.allSatisfy { words.contains(ColumnName.normalised($0)) }
     }
 
-    static func isTestGateway(_ gateway: String) -> Bool { gateway.lowercased().contains("bogus") }
+    package static func isTestGateway(_ gateway: String) -> Bool { gateway.lowercased().contains("bogus") }
 
     private static let numericStatusHeaders = [
         "status", "status id", "statusid", "status code", "状态", "狀態", "ステータス", "상태",
@@ -377,7 +377,9 @@ extension ColumnFinder {
 
     /// Returns the refusal for unknown statuses. `values` holds statuses from the column, at least one of which is
     /// unknown.
-    static func unknownStatus(_ table: Table, _ column: Int, _ values: [String], _ stated: StatedMeanings) -> Refusal {
+    package static func unknownStatus(_ table: Table, _ column: Int, _ values: [String], _ stated: StatedMeanings)
+        -> Refusal
+    {
         // List all statuses at once. The user may copy the suggested option as it is, and that option also decides the
         // meaning of every status that it omits.
         let all = Set(values + table.profiles[column].valueCounts.keys.sorted().prefix(maxStatuses))

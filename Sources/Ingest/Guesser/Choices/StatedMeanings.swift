@@ -4,7 +4,7 @@ import Tables
 package enum RowMeaning: String, CaseIterable, Sendable {
     case sale, refund, refunded, nothing
 
-    var status: OrderStatus {
+    package var status: OrderStatus {
         switch self {
         case .sale: .sale
         case .refund: .refund
@@ -13,7 +13,7 @@ package enum RowMeaning: String, CaseIterable, Sendable {
         }
     }
 
-    var detail: String {
+    package var detail: String {
         switch self {
         case .sale: "the row counts"
         case .refund: "the row is subtracted from an earlier sale"
@@ -23,7 +23,7 @@ package enum RowMeaning: String, CaseIterable, Sendable {
     }
 
     /// Returns the value of `--meaning` that gives this meaning to a column's value.
-    func entry(_ column: String, _ value: String) -> String {
+    package func entry(_ column: String, _ value: String) -> String {
         "\(column)=\(value)=\(rawValue)".split(whereSeparator: \.isNewline).joined(separator: " ")
     }
 }
@@ -51,7 +51,7 @@ extension ImportChoices {
     static func key(_ text: String) -> String { text.lowercased().filter { !$0.isWhitespace } }
 
     /// Throws if no table has a meaning's column. Its value may be missing, because the next export may have it.
-    func checkMeanings(against tables: [Table]) throws(Refusal) {
+    package func checkMeanings(against tables: [Table]) throws(Refusal) {
         let names = tables.flatMap { table in table.columns.indices.map { table.uniqueName(of: $0) } }
         let prefixes = names.map { Self.key("\($0)=") }
         for subject in meanings.keys.sorted() where !tables.isEmpty {
@@ -63,14 +63,14 @@ extension ImportChoices {
 }
 
 /// The meanings that apply to one table.
-struct StatedMeanings {
+package struct StatedMeanings {
     private var byColumn: [Int: [String: RowMeaning]] = [:]
     /// The columns in which some value has a meaning.
-    private(set) var columns: [Int] = []
+    package private(set) var columns: [Int] = []
     /// Those of `columns` that give the kind of entry.
     private var kinds: [Int] = []
 
-    init(_ table: Table, _ choices: ImportChoices) {
+    package init(_ table: Table, _ choices: ImportChoices) {
         for column in table.columns.indices where !choices.meanings.isEmpty && !table.listsRefunds {
             let prefix = ImportChoices.key("\(table.uniqueName(of: column))=")
             for (subject, meaning) in choices.meanings where subject.hasPrefix(prefix) {
@@ -82,25 +82,25 @@ struct StatedMeanings {
     }
 
     /// The value `0` stands for zero in any form, and `*` for all other filled cells.
-    func of(_ value: String, in column: Int) -> RowMeaning? {
+    package func of(_ value: String, in column: Int) -> RowMeaning? {
         guard let values = byColumn[column] else { return nil }
         if let meaning = values[ImportChoices.key(value)] { return meaning }
         if let zero = values["0"], value.amountShape?.isNonzero == false { return zero }
         return value.isEmpty ? nil : values["*"]
     }
 
-    func of(_ row: Row, _ column: Int) -> RowMeaning? {
+    package func of(_ row: Row, _ column: Int) -> RowMeaning? {
         columns.contains(column) ? of(row.text(column), in: column) : nil
     }
 
-    func isRefund(_ row: Row) -> Bool { columns.contains { of(row, $0) == .refund } }
+    package func isRefund(_ row: Row) -> Bool { columns.contains { of(row, $0) == .refund } }
 
     /// Returns whether the row is an entry of another kind, and not an order that does not count. A day book numbers
     /// each kind from 1, so receipt 7 must not cancel sale 7.
-    func isOtherEntry(_ row: Row) -> Bool { kinds.contains { of(row, $0) == .nothing } }
+    package func isOtherEntry(_ row: Row) -> Bool { kinds.contains { of(row, $0) == .nothing } }
 
     /// Returns whether the user has said which kinds of entry are sales. No other kind may then count without a question.
-    func namesSales(in column: Int) -> Bool {
+    package func namesSales(in column: Int) -> Bool {
         kinds.contains(column) && byColumn[column]?.values.contains(.sale) == true
     }
 
@@ -112,13 +112,13 @@ struct StatedMeanings {
 
 extension Table {
     /// The column's name, or a position such as `#3` if it has none or repeats an earlier one.
-    func uniqueName(of column: Int) -> String {
+    package func uniqueName(of column: Int) -> String {
         let text = columns[column].text
         return text.isEmpty || columns[..<column].contains { $0.text == text } ? "#\(column + 1)" : text
     }
 
     /// Returns whether a column says what kind of entry a row is, such as a sale or a receipt.
-    func givesKindOfEntry(_ column: Int) -> Bool {
+    package func givesKindOfEntry(_ column: Int) -> Bool {
         let (name, values) = (columns[column], profiles[column].valueCounts.keys)
         guard values.count < ColumnProfile.maxDistinctValues, !name.hasAny([.item, .paid, .customer, .shipping])
         else { return false }
@@ -133,5 +133,5 @@ extension Table {
 }
 
 extension String {
-    var amountShape: CellAmount.Shape? { Array(utf8).withUnsafeBytes { CellAmount.shape($0) } }
+    package var amountShape: CellAmount.Shape? { Array(utf8).withUnsafeBytes { CellAmount.shape($0) } }
 }

@@ -18,7 +18,7 @@ extension ColumnFinder {
     }
 
     /// Whether the rows are payments, of which an order may have several.
-    var listsPayments: Bool {
+    package var listsPayments: Bool {
         if [.payments, .paymentsInCents].contains(choices.role(of: table)) { return true }
         let name = ColumnName(table.ownName)
         // Payments that could be imported by themselves are joined only if they name an order.

@@ -245,11 +245,11 @@ extension ColumnFinder {
 
 extension Table {
     /// The columns that arithmetic may show to be the amount.
-    var possibleAmounts: [Int] { amounts(among: Array(columns.indices)) }
+    package var possibleAmounts: [Int] { amounts(among: Array(columns.indices)) }
 
     /// The columns to propose if no amount was found. Plain integers under an unknown name, such as `clicks`, are
     /// counts unless they end as prices do.
-    var plausibleAmounts: [Int] {
+    package var plausibleAmounts: [Int] {
         let plausible = columns.indices.filter { column in
             let (name, cells) = (columns[column], profiles[column].valueCounts.keys)
             let numbers = parsed.values(column).map(abs).filter { $0 > 0 }
@@ -291,7 +291,7 @@ extension Table {
             && (name.isQualified || name.has(.otherParty))
     }
 
-    func holdsMoney(_ column: Int) -> Bool {
+    package func holdsMoney(_ column: Int) -> Bool {
         profiles[column].isMoney
             || profiles[column].isAmount && !columns[column].has(.number)
                 && columns[column].hasAny([.money, .discount])

@@ -2,11 +2,11 @@
 // direction, such as `收/支`, or has one amount column for each direction.
 import Tables
 
-struct CashFlow {
+package struct CashFlow {
     /// The column that gives the direction, and those of its values that are not income.
-    private(set) var direction: (column: Int, spending: Set<String>)?
+    package private(set) var direction: (column: Int, spending: Set<String>)?
     /// The two amount columns.
-    private(set) var amounts: (income: Int, spending: Int)?
+    package private(set) var amounts: (income: Int, spending: Int)?
     /// Set if only the user can tell which rows are sales. A debit is a sale in a customer's account and spending on a
     /// bank statement, and in a stock ledger the sales are what goes out.
     private(set) var doubt: Refusal?

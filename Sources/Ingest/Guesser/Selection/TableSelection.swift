@@ -3,18 +3,18 @@
 import Model
 import Tables
 
-struct TableSelection {
+package struct TableSelection {
     /// The tables to read, by file.
-    var files: [[Table]]
+    package var files: [[Table]]
     /// The sheets that are left out, each with the reason.
-    var unread: [String] = []
+    package var unread: [String] = []
     let choices: ImportChoices
     let currency: String?
 
     /// The tables that may describe sales.
-    var saleTables: [Table] { files.joined().filter { !$0.listsRefunds && !$0.isQuotationOrCartTable } }
+    package var saleTables: [Table] { files.joined().filter { !$0.listsRefunds && !$0.isQuotationOrCartTable } }
 
-    init(_ files: [[Table]], _ choices: ImportChoices, currency: String?) throws(Refusal) {
+    package init(_ files: [[Table]], _ choices: ImportChoices, currency: String?) throws(Refusal) {
         self.files = try choices.sheets(of: files)
         (self.choices, self.currency) = (choices, choices.currency ?? currency)
         try leaveOutUnwantedTables()

@@ -2,7 +2,7 @@
 // A bill has a row for each payment, and a further row with the same order number for each refund.
 import Tables
 
-struct PaymentBill {
+package struct PaymentBill {
     /// The columns that the options would otherwise have to name.
     let roles: [ImportChoices.Role: Int]
     /// The column that says whether a row is a payment, a refund or something else.
@@ -14,7 +14,7 @@ struct PaymentBill {
     let refundNumber: Int?
 
     /// Returns nil if the header is not that of a bill.
-    init?(_ names: [ColumnName]) {
+    package init?(_ names: [ColumnName]) {
         let headers = names.map { $0.normalised.replacing(" 元", with: "") }
         func column(_ candidates: String...) -> Int? { candidates.lazy.compactMap(headers.firstIndex).first }
         let buyer = column("用户标识", "对方账户", "对方账号")

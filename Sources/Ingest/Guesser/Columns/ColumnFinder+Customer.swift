@@ -3,7 +3,7 @@
 import Tables
 
 extension ColumnFinder {
-    func customers() -> [Int] {
+    package func customers() -> [Int] {
         if let chosen = userColumn(for: .buyer) { return [chosen] }
         let scores = customerScores
         guard var first = bestColumn({ scores[$0] }) else { return [] }
@@ -244,7 +244,7 @@ extension ColumnFinder {
     }
 
     /// Headers that indicate a person's name without saying whose. In a table of orders, it is usually the buyer's.
-    static let personNameHeaders: Set<String> = [
+    package static let personNameHeaders: Set<String> = [
         "name", "full name", "billing name", "nom", "nombre", "nome", "naam", "namn", "navn", "姓名", "氏名", "お名前",
     ]
     /// Words for "the person who orders". They contain the word for "order", but refer to the customer.

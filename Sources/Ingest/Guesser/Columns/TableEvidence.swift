@@ -2,16 +2,16 @@
 // check that no id was truncated.
 import Tables
 
-struct TableEvidence {
-    private(set) var dates = DateOrderEvidence()
+package struct TableEvidence {
+    package private(set) var dates = DateOrderEvidence()
     private var separatorEvidence: [Int: DecimalSeparatorEvidence] = [:]
     /// True if some row has a negative amount or quantity.
-    private(set) var hasReturns = false
+    package private(set) var hasReturns = false
     private var inheritedDateOrder: DateOrder?
-    let table: Table
-    let columns: Columns
+    package let table: Table
+    package let columns: Columns
 
-    init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
+    package init(_ table: Table, _ columns: Columns, _ progress: (String, Int) -> Void) throws(Refusal) {
         (self.table, self.columns) = (table, columns)
         for column in columns.amounts { separatorEvidence[column] = DecimalSeparatorEvidence() }
         // Other amount columns use the same format as the order amount, so they are evidence too. WooCommerce's do not.
@@ -45,7 +45,7 @@ struct TableEvidence {
     }
 
     /// Adopts the date order and decimal separators found in another table of the same export.
-    mutating func learn(from other: TableEvidence) {
+    package mutating func learn(from other: TableEvidence) {
         inheritedDateOrder = inheritedDateOrder ?? other.dates.order
         for (column, evidence) in other.separatorEvidence
         where evidence.separator != nil && separatorEvidence[column]?.separator == nil {
@@ -69,7 +69,7 @@ struct TableEvidence {
     }
 
     /// Returns the order of day and month, or nil if the table has no ambiguous date.
-    func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
+    package func dateOrder(_ choices: ImportChoices) throws(Refusal) -> DateOrder? {
         if table.format.hasPrefix("XLS"), choices.dateOrder == nil, let (text, row, column) = dates.unconvertedDate {
             throw Refusal(
                 FileProblem(.swapped, table.name, row: row, cell: text),
@@ -98,7 +98,7 @@ struct TableEvidence {
     }
 
     /// Returns the decimal separator of each amount column.
-    func decimalSeparators(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
+    package func decimalSeparators(_ choices: ImportChoices, hasCents: Bool) throws(Refusal) -> [Int: UInt8] {
         if let separator = choices.decimalSeparator { return separatorEvidence.mapValues { _ in separator } }
         var all = DecimalSeparatorEvidence()
         for evidence in separatorEvidence.values { all.add(evidence) }
@@ -141,7 +141,7 @@ struct TableEvidence {
 }
 
 /// Determines from all dates in a table whether the day or the month comes first.
-struct DateOrderEvidence {
+package struct DateOrderEvidence {
     private(set) var ambiguous: (text: String, row: Int, column: Int)?
     /// The number of dates that are valid only if the day comes first.
     private var onlyDayFirst = 0
@@ -186,7 +186,7 @@ struct DateOrderEvidence {
     }
 
     /// The date order, or nil if the evidence does not settle it.
-    var order: DateOrder? {
+    package var order: DateOrder? {
         if onlyDayFirst > 0 || onlyMonthFirst > 0 {
             return onlyMonthFirst == 0 ? .dayFirst : onlyDayFirst == 0 ? .monthFirst : nil
         }
@@ -212,7 +212,7 @@ struct DateOrderEvidence {
 }
 
 /// Detects numbers that have lost their last digits, such as 2.31085E+18 or 2310845517064390000.
-struct TruncationDetector {
+package struct TruncationDetector {
     let column: Int
     private var scientific: (text: String, row: Int)?
     private var zeros: (text: String, row: Int)?
@@ -220,9 +220,9 @@ struct TruncationDetector {
     private var zeroCount = 0
     private var isIntact = false
 
-    init(_ column: Int) { self.column = column }
+    package init(_ column: Int) { self.column = column }
 
-    mutating func add(_ row: Row) {
+    package mutating func add(_ row: Row) {
         let bytes = row[column]
         guard bytes.count >= 5, bytes[0] &- 0x30 < 10 else { return }
         if bytes.contains(where: { $0 | 0x20 == 0x65 }) {
@@ -240,7 +240,7 @@ struct TruncationDetector {
     }
 
     /// Returns true for scientific notation, such as `2.3E+15`.
-    static func isScientific(_ bytes: UnsafeRawBufferPointer) -> Bool {
+    package static func isScientific(_ bytes: UnsafeRawBufferPointer) -> Bool {
         var hasPoint = false
         var exponent: Int?
         for (index, byte) in bytes.enumerated() {
@@ -256,5 +256,5 @@ struct TruncationDetector {
         return hasPoint || bytes[exponent + 1] == 0x2B
     }
 
-    var example: (text: String, row: Int)? { scientific ?? (!isIntact && zeroCount >= 3 ? zeros : nil) }
+    package var example: (text: String, row: Int)? { scientific ?? (!isIntact && zeroCount >= 3 ? zeros : nil) }
 }

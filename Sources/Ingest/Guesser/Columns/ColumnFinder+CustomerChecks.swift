@@ -16,7 +16,7 @@ extension ColumnFinder {
     }
 
     /// Asks the user to confirm a doubtful customer column, or to name another.
-    func refusal(ofCustomer column: Int, _ reason: String) -> Refusal {
+    package func refusal(ofCustomer column: Int, _ reason: String) -> Refusal {
         Refusal(
             "\(table.name): the customer column is unclear: '\(names[column].text)', such as '\(profiles[column].example)', \(reason). If it does identify the customer, pass "
                 + "--buyer \(buyerArgument(column).shellQuoted)",
@@ -44,7 +44,7 @@ extension ColumnFinder {
     }
 
     /// A column such as Olist's `customer_unique_id`, which stays the same when `customer_id` changes with every order.
-    var lastingID: Int? {
+    package var lastingID: Int? {
         names.indices.first {
             names[$0].has(.customer) && names[$0].has(.number) && profiles[$0].isMostlyFilled
                 && ["unique", "master", "canonical"].contains(where: names[$0].normalised.contains)

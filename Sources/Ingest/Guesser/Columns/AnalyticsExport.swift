@@ -3,10 +3,10 @@
 // Each refund has a further row, which repeats that cell and has no gross amount of its own.
 import Tables
 
-struct AnalyticsExport {
-    let customer: Int
+package struct AnalyticsExport {
+    package let customer: Int
     /// The column of gross totals. It is nil if the export lacks it, or if the user has chosen another amount.
-    let total: Int?
+    package let total: Int?
 
     /// The headers are translated, so the columns are known by their places.
     private enum Place {
