@@ -41,7 +41,7 @@ extension OrderPairing {
     /// Gives each paired order its stored id, and each new order an id that replaces none of `all` the stored ones.
     func assignIDs(among all: [Item]) {
         let holders = Dictionary(grouping: all.filter { !stored[$0.index].isLive }, by: \.number)
-        func rename(_ item: Item, to id: String) {
+        func setID(of item: Item, to id: String) {
             if id == item.id { return }
             ledger.orders[item.index].id = id
             // A webhook may still report the order by its number.
@@ -57,7 +57,7 @@ extension OrderPairing {
             if !isJoinedLater(own) && (isMoved || isShared) {
                 ledger.names.settledBuyers[Int32(own.index)] = isMoved ? own.person : other.person
             }
-            rename(own, to: other.id)
+            setID(of: own, to: other.id)
         }
         var taken = new.isEmpty ? [] : Set(all.map(\.id) + new.map(\.id))
         for own in new where !isJoinedLater(own) && !own.person.isEmpty {
@@ -70,7 +70,7 @@ extension OrderPairing {
             guard rivals.contains(where: { $0.id == own.id }) else { continue }
             var id = own.id
             while !taken.insert(id).inserted { id += Order.dateSuffix(own.time) }
-            rename(own, to: id)
+            setID(of: own, to: id)
         }
     }
 
