@@ -171,7 +171,7 @@ import Testing
     @Test func aListOfCustomersWithNamesakesIsLeftOut() throws {
         let people = (1...4).map { "\($0),Ana,Paz,2023-01-1\($0),-58.\($0)1\n" }.joined()
         let importer = try Importer.read(tables: [
-            "ventas": "id_venta,fecha,id_cliente,total\n100,2025-03-14,1,10.50\n",
+            "ventas": "id_venta,fecha,id_cliente,total\n100,2025-03-14,2,10.50\n",
             "clientes": "ID,Nombre,Apellido,Fecha_Alta,X\n" + people,
         ])
         #expect(importer.total == "EUR 10.50" && importer.skippedTables.count == 1)
