@@ -177,6 +177,13 @@ import Testing
         #expect(importer.total == "EUR 10.50" && importer.skippedTables.count == 1)
     }
 
+    @Test(arguments: ["Belegart", "Vorgang", "Typ"], ["Zahlung", "Zahlungseingang"])
+    func aSecondKindThatCountsIsDoubted(name: String, kind: String) throws {
+        let text = "Datum,Kunde,Betrag,\(name)\n2025-03-14,ann,30.00,Rechnung\n2025-03-15,mill,400.00,\(kind)\n"
+        #expect(try read(text).doubts.last?.contains("\(name)=\(kind)=nothing") == true)
+        #expect(try orders(text, ["\(name)=\(kind)=nothing"]) == ["ann 30.00"])
+    }
+
     @Test func aRefundedAmountBeatsTheWord() throws {
         let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
         let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows

@@ -124,11 +124,12 @@ extension Table {
         else { return false }
         if name.isType { return true }
         guard values.count <= 20, profiles[column].isMostlyFilled else { return false }
-        // A day book's own entries show this even under a name for a status, such as `Belegart`.
+        // A day book's own entries show this even under a name for a status.
         if values.contains(where: StatusWords.isBookkeeping) && !values.contains(where: StatusWords.isCancelled) {
             return values.contains(where: StatusWords.namesSale)
         }
-        return !name.has(.status) && values.contains { StatusWords.isSaleEntry($0) || StatusWords.isInvoice($0) }
+        let isStatus = name.has(.status) && !["art", "vorgang", "kind"].contains(where: name.normalised.hasSuffix)
+        return !isStatus && values.contains { StatusWords.isSaleEntry($0) || StatusWords.isInvoice($0) }
     }
 }
 

@@ -48,8 +48,10 @@ extension Importer {
         let mayBeCash = isRead && !isDayBook && sales.contains(where: StatusWords.isInvoice)
         let isWrong = others.contains { StatusWords.isBookkeeping($0) || StatusWords.isPayment($0) && !mayBeCash }
         let stops = stated.namesSales(in: column.index) ? !open.isEmpty : !sales.isEmpty && isWrong
-        // Nobody has been asked about the unknown values of a column that is not read.
-        let isUnasked = !isRead && !(parsed.table.rows is AccountRows) && sales.contains(where: StatusWords.isSaleEntry)
+        // Nobody has been asked about the other kinds that count. In an unread column, `Invoice` may be a way to pay.
+        let isUnasked =
+            !(parsed.table.rows is AccountRows)
+            && (isRead ? choices.nonSaleStatuses.isEmpty : sales.contains(where: StatusWords.isSaleEntry))
         let isDoubtful = others.contains { StatusWords.isDocumentType($0) || isUnasked && !$0.isEmpty }
         guard stops || !sales.isEmpty && isDoubtful else { return nil }
         let entries = (sales + others).map { value -> String in
