@@ -190,7 +190,8 @@ import Testing
         #expect(try orders(text) == ["ann 30.00", "bo 9.00 -4.00"])
     }
 
-    @Test func aCommaIsNoCustomer() throws {
-        #expect(try orders("Date,Customer ID,Total\n2025-03-14,C1,30.00\n2025-03-15,\", \",9.00\n") == ["C1 30.00"])
+    @Test(arguments: [", ", "; ", " | ", "/ /"]) func aSeparatorIsNoCustomer(cell: String) throws {
+        #expect(
+            try orders("Date,Customer ID,Total\n2025-03-14,C1,30.00\n2025-03-15,\"\(cell)\",9.00\n") == ["C1 30.00"])
     }
 }

@@ -9,8 +9,8 @@ package enum CustomerText {
         if bytes.isEmpty || bytes.isPlaceholderID || bytes.isSpreadsheetError || bytes.count > Limits.customerIDBytes {
             return nil
         }
-        // Square joins the customers of a split payment with commas, even if there are none.
-        if bytes.allSatisfy({ $0 == 0x2C || $0 == 0x20 }) { return nil }
+        // A till such as Square separates the customers of a split payment, even if there are none.
+        if bytes.allSatisfy({ " ,;:|/+&".utf8.contains($0) }) { return nil }
         var text = IDSpelling.customer(String(decoding: bytes, as: UTF8.self), isPhone: isPhone)
         // A spreadsheet may have turned a guest's 0 into 0.0, and WooCommerce anonymises a number as +00 000 0000.
         if text.utf8.allSatisfy({ "0 +-()/.".utf8.contains($0) }) && bytes.contains(0x30) { return nil }
