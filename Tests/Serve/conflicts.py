@@ -209,3 +209,11 @@ def test_new_columns_without_a_known_customer_raise_a_warning(shop: Shop) -> Non
     expect(is_unfamiliar(RECEIPTS + "2,bo,2025-03-14,10.00\n"), False)
     expect(is_unfamiliar(ROWS + "ann,2025-03-14,12.00\nmill,2025-03-15,900.00\n"), False)
     expect(is_unfamiliar(ROWS + "mill,2025-03-14,800.00\nmill,2025-03-15,900.00\ndairy,2025-03-15,70.00\n"), True)
+
+
+def test_a_mapping_may_have_any_encoding_of_a_table(shop: Shop) -> None:
+    shop.start()
+    mapping, table = shop.folder / "till.mapping", "Kunde,Datum,Summe,Gebühr\nann,2025-03-13,10.00,2.00\n"
+    for encoding in "utf-8-sig", "utf-16", "cp1252":
+        mapping.write_text("amount=Summe + Gebühr\r\n", encoding)
+        expect(counts(run(shop, table, f"--compare --mapping {mapping}"))[0], (1, "12.00"))

@@ -31,12 +31,12 @@ struct MappingFile {
         guard file.size <= Limits.uploadAnswerBytes else {
             throw Refusal(FileProblem(.answers, file.shortName), "\(file.shortName) is too large for a mapping")
         }
-        try add(file.firstBytes(file.size), file.shortName)
+        try add(TextStream(file, TextEncoding.detect(file)).readAll(), file.shortName)
     }
 
     private mutating func add(_ bytes: [UInt8], _ name: String) throws(Refusal) {
-        if bytes.contains(0) { throw Refusal(FileProblem(.answers, name), "\(name) is not a text in UTF-8") }
-        let text = String(decoding: bytes, as: UTF8.self).trimmingPrefix("\u{FEFF}")
+        if bytes.contains(0) { throw Refusal(FileProblem(.answers, name), "\(name) is not a text file") }
+        let text = String(decoding: bytes, as: UTF8.self)
         for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
             let parts = line.split(separator: "=", maxSplits: 1).map {
                 String($0.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())

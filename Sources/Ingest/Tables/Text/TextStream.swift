@@ -40,6 +40,13 @@ package final class TextStream {
         if let converter { iconv_close(converter) }
     }
 
+    package func readAll() throws(Refusal) -> [UInt8] {
+        rewind()
+        var bytes: [UInt8] = []
+        while let chunk = try next() { bytes += chunk }
+        return bytes
+    }
+
     func rewind() {
         (offset, carriedBytes) = (encoding.bomLength, 0)
         if let converter { _ = iconv(converter, nil, nil, nil, nil) }
