@@ -217,3 +217,14 @@ def test_a_mapping_may_have_any_encoding_of_a_table(shop: Shop) -> None:
     for encoding in "utf-8-sig", "utf-16", "cp1252":
         mapping.write_text("amount=Summe + Gebühr\r\n", encoding)
         expect(counts(run(shop, table, f"--compare --mapping {mapping}"))[0], (1, "12.00"))
+
+
+def test_expired_imports_are_not_taken_for_live_records(shop: Shop) -> None:
+    start_with_uploads(shop, erasure={"within": "30d"})
+    run(shop, RECEIPTS + "1,ann,2025-03-13,10.00\n")
+    await_totals(shop, {"ann": (1, 1000)})
+    await_intake(shop)
+    shop.stop()
+    expire(shop, "rfm.events", "rfm.requests")
+    shop.start()
+    expect_words(run(shop, ROWS + "12431,2025-03-14,800.00\n", "--send")["report"], "no known customer")

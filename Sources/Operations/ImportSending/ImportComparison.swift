@@ -153,10 +153,12 @@ package struct ImportComparison {
                 "Warning: rfmd's orders end on \(knownUntil.day), and the files begin more than three days later. If a file is "
                     + "missing, import it first, because its buyers would otherwise seem not to have ordered")
         }
-        if isUnfamiliar {
-            lines.append("Warning: the files have new columns and no known customer. Check that they list your sales")
-        }
-        return lines.map { "\($0)\n" }.joined()
+        return lines.map { "\($0)\n" }.joined() + layoutWarning
+    }
+
+    package var layoutWarning: String {
+        isUnfamiliar
+            ? "Warning: the files have new columns and no known customer. Check that they list your sales\n" : ""
     }
 
     package func write(to json: JSONWriter) {

@@ -109,7 +109,7 @@ package struct ImportSender {
         }
         progress.end()
         do throws(TransportFailure) {
-            try scan.readStoredOwners(registration, events: configuration.outputs.events)
+            try scan.readStoredOwners(registration, events: configuration.outputs.events) { livesOnFiles }
         } catch {
             guard case .denied(let text) = error else { throw client.failure(error) }
             report("Orders whose events were deleted cannot be matched with the files: \(text)\n")

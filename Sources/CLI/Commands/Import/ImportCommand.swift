@@ -124,6 +124,9 @@ enum ImportCommand {
             defer { destination.live.close() }
             if compares { comparison = try ImportComparison(importer, configuration, destination.live, options) }
             report(comparison?.text ?? "")
+            if !compares && importer.isLayoutNew {
+                report((try? ImportComparison(importer, configuration, destination.live, options))?.layoutWarning ?? "")
+            }
             // The cockpit has shown its user the comparison.
             if sends && !invocation.printsImportAsJSON {
                 try imported.requireEarlierColumns(configuration.settings) {

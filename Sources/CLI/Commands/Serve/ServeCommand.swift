@@ -132,6 +132,7 @@ enum ServeCommand {
             let comparison =
                 configuration.settings.cockpit.uploads
                 ? try? ImportComparison(files.importer, configuration, destination.live, options) : nil
+            printOut(comparison?.layoutWarning ?? "")
             try files.requireEarlierColumns(configuration.settings) { comparison }
             let undoLock = try files.prepareUndo(configuration, report: printOut)
             defer { withExtendedLifetime(undoLock) {} }
