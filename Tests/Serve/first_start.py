@@ -158,6 +158,18 @@ def test_the_first_file_is_read_in_the_zone_that_was_typed(shop: Shop) -> None:
             expect_words(shop.rfmd(f"import {export} --compare"), "1 order is already known")
 
 
+def test_a_file_that_waits_for_an_earlier_import_is_confirmed_too(shop: Shop) -> None:
+    shop.start()
+    shop.stop()
+    (export := shop.folder / "days.csv").write_text(EXPORT)
+    shop.rfmd(f"import {export} --send")
+    export.write_text("customer_id,date,amount,status\nann,2024-05-01,12.50,paid\n")
+    with serving_at_terminal(shop, str(export), "--config", str(shop.config)) as terminal:
+        terminal.answer("Is this right?", "yes")
+        terminal.await_text(WELCOME)
+        expect_words(terminal.text, "sent to rfmd: 1 order")
+
+
 def test_a_script_must_name_the_currency(shop: Shop) -> None:
     expect_words(shop.rfmd("serve", status=64), "does not exist yet", "--currency")
     assert not shop.config.exists()

@@ -47,19 +47,19 @@ enum ServeCommand {
                 "the files were not imported in full: follow any advice above, and repeat the command, which counts nothing twice"
             )
             invocation.flags.formUnion(["send", "fit"])
-            let read = { [invocation] (terminal: Prompt?) in
+            let read = { [invocation] () throws -> ImportedFiles in
                 let files =
                     try imported.take()
                     ?? ImportedFiles.read(
-                        exports.files, unread: exports.unread, invocation, configuration, asking: terminal)
+                        exports.files, unread: exports.unread, invocation, configuration, asking: Prompt())
                 try check(files.importer, configuration)
                 return files
             }
             // Whatever is wrong with the files shows before any service starts, unless they continue an import that the
             // daemon has yet to take in.
             let early =
-                !isNewShop && EarlierOrderSearch.needsDaemon(configuration, .terminal) ? nil : try read(Prompt())
-            pending.put(PendingImport { try early ?? read(nil) })
+                !isNewShop && EarlierOrderSearch.needsDaemon(configuration, .terminal) ? nil : try read()
+            pending.put(PendingImport { try early ?? read() })
         } else {
             try requireOptionsToMatch(configuration, given)
         }
