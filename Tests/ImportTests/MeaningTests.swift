@@ -109,8 +109,8 @@ import Testing
         #expect(try orders(text, [], [.amount: "Total+Add-on"]) == ["ann 32.00", "bo 9.00"])
     }
 
-    @Test(arguments: [("Dr", "Cr"), ("Cr", "Dr"), ("DR", "CR"), ("Dr.", "Cr.")])
-    func theRarerSideOfALedgerIsNegative(sale: String, refund: String) throws {
+    @Test(arguments: [("Dr", "Cr"), ("DR", "CR"), ("Dr.", "Cr.")])
+    func aCreditAmongDebitsIsNegative(sale: String, refund: String) throws {
         let rows = [
             "3,2025-03-16,bo,5.00 \(refund)", "2,2025-03-15,bo,20.00 \(sale)", "1,2025-03-14,ann,30.00 \(sale)",
         ]
@@ -182,6 +182,17 @@ import Testing
         let text = "Datum,Kunde,Betrag,\(name)\n2025-03-14,ann,30.00,Rechnung\n2025-03-15,mill,400.00,\(kind)\n"
         #expect(try read(text).doubts.last?.contains("\(name)=\(kind)=nothing") == true)
         #expect(try orders(text, ["\(name)=\(kind)=nothing"]) == ["ann 30.00"])
+    }
+
+    @Test func theSalesSideIsAskedForAndHoldsInAWeekOfCreditNotes() throws {
+        func week(_ sale: String, _ refund: String) -> String {
+            "Invoice,Date,Customer,Total\n1,2025-03-14,ann,30.00 \(sale)\n"
+                + "2,2025-03-15,ann,5.00 \(refund)\n3,2025-03-16,ann,4.00 \(refund)\n"
+        }
+        #expect(ImportResults.refusal(week("Dr", "Cr")).contains("Total=Cr=refund"))
+        for (text, answer) in [(week("Dr", "Cr"), "Total=Cr=refund"), (week("Cr", "Dr"), "Total=Cr=sale")] {
+            #expect(try read(text, [answer]).report.contains("EUR 30.00, of which 9.00 was refunded"))
+        }
     }
 
     @Test func aRefundedAmountBeatsTheWord() throws {

@@ -57,7 +57,7 @@ package final class Row {
     private let bytes = ByteBuffer(capacity: 4_096)
     private var start = 0
     /// All rows of a table share this.
-    var sides = LedgerSides()
+    package var sides = LedgerSides()
 
     package init() {}
 

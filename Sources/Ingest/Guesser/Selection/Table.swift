@@ -62,6 +62,7 @@ package final class Table {
     /// Set if this is WooCommerce's own export.
     package var analytics: AnalyticsExport?
     package private(set) var parsed = ParsedSample([])
+    package private(set) var sides: LedgerSides?
 
     /// The number of rows that are sampled evenly. A very wide table has fewer, to save memory.
     var evenSampleRows: Int { columns.count > 200 ? Table.previewRows : 5_000 }
@@ -84,6 +85,20 @@ package final class Table {
         (headerRow, columns, titles) = (header.number, [ColumnName](header: header.names), header.titles)
         headerCells = columns.map { Array($0.text.utf8) }
         headerHashes = Set(headerCells.map { $0.withUnsafeBytes(StableHash.of) })
+        try rows.rewind()
+        sides = try rows.next()?.sides
+        try profile()
+    }
+
+    /// Applies answers such as `Total=Cr=refund`, which decide the signs of a ledger's amounts.
+    func chooseSides(_ stated: StatedMeanings) throws(Refusal) {
+        for column in stated.columns where stated.of("*", in: column) == nil {
+            sides?.isCreditPositive[column] = stated.of("Cr", in: column).map { $0 == .sale }
+        }
+        if sides?.isCreditPositive.isEmpty == false { try profile() }
+    }
+
+    private func profile() throws(Refusal) {
         try adopt(RowSampler(self, limit: Table.previewRows))
         guard sample.count == Table.previewRows else { return }
         let finder = ColumnFinder(table: self, choices: ImportChoices(), refusals: Refusals())

@@ -22,6 +22,7 @@ extension Importer {
         var doubts: [Refusal?] = []
         let byTable = Dictionary(grouping: reportedOrders.orders) { Int(ledger.orders[Int($0.ledgerIndex)].table) }
         for (index, parsed) in tables.enumerated() {
+            refuseCredits(parsed)
             for column in meanings[index].columns {
                 doubts.append(checkKinds(in: column, meanings[index], parsed))
                 refuseCountedRefunds(in: column, meanings[index], parsed)
@@ -84,6 +85,18 @@ extension Importer {
                 Refusal(
                     "\(meaning.name): '\(value.text)' in '\(column.name)' (\(value.figures)) would count in full: "
                         + "choose with \(question.advice)", asking: [question]))
+        }
+    }
+
+    /// Credits are the sales in the account of the revenue, but the credit notes in that of a customer.
+    private func refuseCredits(_ parsed: ParsedTable) {
+        guard let sides = parsed.table.sides, !parsed.table.listsRefunds else { return }
+        for column in parsed.columns.amount.columns
+        where sides.hasMostlyCredits(column) && sides.isCreditPositive[column] == nil {
+            let (table, name) = (parsed.table.name, parsed.table.uniqueName(of: column))
+            let question = Question.meaning(of: "Cr", in: name, table: table, among: [.refund, .sale])
+            refusals.add(
+                Refusal("\(table): most of '\(name)' is marked Cr: choose with \(question.advice)", asking: [question]))
         }
     }
 
