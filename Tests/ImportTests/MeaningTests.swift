@@ -195,6 +195,20 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("Amount paid", "Total", "20.00", "0,-5.00,0"), ("Debit Amount", "Credit Amount", "", ",4.00,1.00"),
+    ])
+    func aSumKeepsTheCreditNotes(amount: String, other: String, sale: String, credit: String) throws {
+        let text = """
+            Date,Customer,Type,Invoice No.,\(amount),\(other),Tax
+            2025-03-15,bo,Invoice,2,20.00,\(sale),2.00
+            2025-03-17,bo,Credit Note,3,\(credit)
+            """
+        for sum in ["\(amount) + Tax", "Tax + \(amount)"] {
+            #expect(try orders(text, [], [.amount: sum]) == ["bo 22.00 -5.00"])
+        }
+    }
+
     @Test func aRefundedAmountBeatsTheWord() throws {
         let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
         let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows

@@ -98,8 +98,9 @@ package struct CashFlow {
             let income = first(.income, .inward) ?? sides.first ?? others.first,
             (profiles[income].nonzeroRows + profiles[spending].nonzeroRows) * 10 <= profiles[income].rows * 11
         else { return }
-        if let sum = choices.sum(in: table), Set(sum.columns).isSuperset(of: [income, spending]) { return }
-        let chosen = choices.column(.amount, in: table)
+        let summed = choices.sum(in: table)?.columns.filter { $0 == income || $0 == spending } ?? []
+        if summed.count > 1 { return }
+        let chosen = summed.first ?? choices.column(.amount, in: table)
         amounts = chosen == spending ? (spending, income) : (income, spending)
         guard spending == debit, chosen == nil else { return }
         let question = Question.amount(in: table, among: [.column(income), .column(spending)])

@@ -279,7 +279,8 @@ extension ColumnFinder {
     }
 
     func findMoney(_ columns: inout Columns) {
-        if case .column(let amount) = columns.amount { columns.creditNoteTotal = creditNoteTotal(beside: amount) }
+        let parts = columns.mainAmount == nil ? [] : columns.amount.columns
+        columns.creditNoteTotal = parts.compactMap { creditNoteTotal(beside: $0) }.first { !parts.contains($0) }
         if case .product = columns.amount {
             columns.shipping = components(.shipping).first {
                 profiles[$0].nonzeroRows > 0 && !isRate($0) && !names[$0].hasAny([.discount, .tax, .returned])

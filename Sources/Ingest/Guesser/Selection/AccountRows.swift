@@ -37,7 +37,8 @@ package final class AccountRows: RowSource {
         roles = (bill?.roles ?? [:]).filter { $0.key == .amount || table.profiles[$0.value].filledRows > 0 }
         // A price is left to the usual rules, which multiply it by the quantity.
         if let income = flow.amounts?.income, !table.columns[income].has(.price) { roles[.amount] = income }
-        if let amount = choices.column(.amount, in: table) { roles[.amount] = amount }
+        let summed = choices.sum(in: table)?.columns.first { $0 == flow.amounts?.income }
+        if let amount = summed ?? choices.column(.amount, in: table) { roles[.amount] = amount }
     }
 
     /// Returns the table with its rows marked, or the table itself if it lists only sales.

@@ -305,12 +305,12 @@ extension OrderReader {
 
     /// Returns the row's amount in minor units, or nil if it has none.
     private func minorUnits(_ row: Row, _ currency: inout Int16) -> Int64? {
+        // A credit note has no paid amount, so use its negative total.
+        if let credit = columns.creditNoteTotal, row.hasMinus(credit) {
+            return moneyParser.minorUnits(row, credit, &currency)
+        }
         switch columns.amount {
         case .column(let column):
-            // A credit note has no paid amount, so use its negative total.
-            if let credit = columns.creditNoteTotal, row.hasMinus(credit) {
-                return moneyParser.minorUnits(row, credit, &currency)
-            }
             return moneyParser.minorUnits(row, column, &currency)
         case .product(let price, let quantity):
             return moneyParser.product(row, price, quantity, &currency)
