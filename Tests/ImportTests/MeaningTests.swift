@@ -209,6 +209,13 @@ import Testing
         }
     }
 
+    @Test func theQuestionAboutUnknownStatusesListsTheKnownOnesToo() {
+        let rows = ["paid", "refunded", "Xyzzy"].map { "2025-03-14,ann,9.00,\($0)\n" }.joined()
+        #expect(
+            ImportResults.refusal("Date,Customer,Total,Status\n" + rows).contains(
+                "'paid' (counts as a sale), 'refunded'"))
+    }
+
     @Test func aRefundedAmountBeatsTheWord() throws {
         let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
         let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows

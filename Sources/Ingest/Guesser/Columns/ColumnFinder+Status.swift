@@ -387,13 +387,22 @@ extension ColumnFinder {
         let unknown = all.filter { StatusWords.meaningOfEntry($0) == nil && !StatusWords.isPlaceholder($0) }.sorted()
         let sales = all.filter { StatusWords.meaningOfEntry($0) == .sale }.sorted()
         let nonSales = all.filter { [.open, .gone].contains(StatusWords.meaning($0)) }.sorted()
+        let known = table.profiles[column].valueCounts.keys.sorted().compactMap { value -> String? in
+            guard let status = stated.of(value, in: column)?.status ?? StatusWords.meaningOfEntry(value) else {
+                return nil
+            }
+            return "'\(value)'" + ([.sale, .partlyReturned].contains(status) ? " (counts as a sale)" : "")
+        }
+        let others =
+            known.isEmpty ? "" : ". Its other values, which --meaning can change, are \(known.joined(separator: ", "))"
         func list(_ words: some Sequence<String>) -> String { words.joined(separator: ",").shellQuoted }
         return Refusal(
             "\(table.name): which orders count? '\(table.columns[column].text)' has values that are not recognised: \(unknown.map { "'\($0)'" }.joined(separator: ", ")). "
                 + "List those that are not sales, separated by commas, as in --no-sales \(list(unknown)). If they are sales, list them with the "
                 + "other sale statuses, as in --sales \(list(sales + unknown))"
                 + (nonSales.isEmpty
-                    ? "" : ". Orders marked \(list(nonSales)) count only if you list those statuses in --sales too"),
+                    ? "" : ". Orders marked \(list(nonSales)) count only if you list those statuses in --sales too")
+                + others,
             asking: [.nonSales(in: table, column: column, among: unknown)])
     }
 }
