@@ -163,9 +163,10 @@ def test_the_shop_equals_the_oracle_that_never_had_the_file(shop: Shop) -> None:
     check()
 
 
-def test_actions_are_withdrawn_and_never_repeated(shop: Shop) -> None:
-    """The wrong file shows that Ben is overdue, and so does the right one."""
+def repeat_a_file(shop: Shop, again: str) -> None:
+    """The wrong file shows that Ben is overdue, and so does the right one a day later."""
     till = between_files.open_shop(shop, between_files.FIRST)
+    shop.configure(playbooks=[shop.settings["playbooks"][0] | {"again": again}])
 
     def actions() -> list[tuple[str, str]]:
         return [(each["subject"], each["type"].split(".")[2]) for each in till.events() if ".action." in each["type"]]
@@ -177,8 +178,17 @@ def test_actions_are_withdrawn_and_never_repeated(shop: Shop) -> None:
         if day == 8:
             shop.wait_for("the win-back", actions)
             undo(shop)
-    shop.wait_for("the skip", lambda: any(each["data"].get("reason") == "again" for each in till.events()))
+    shop.wait_for(
+        "the skip", lambda: actions()[2:] or any(each["data"].get("reason") == "again" for each in till.events()))
     expect(actions(), [("ben", "due"), ("ben", "withdrawn")])
+
+
+def test_actions_are_withdrawn_and_never_repeated(shop: Shop) -> None:
+    repeat_a_file(shop, again="30d")
+
+
+def test_a_short_again_repeats_no_action(shop: Shop) -> None:
+    repeat_a_file(shop, again="1h")
 
 
 def correct_a_file(shop: Shop, is_reached: bool) -> None:

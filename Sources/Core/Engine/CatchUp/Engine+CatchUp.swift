@@ -175,7 +175,9 @@ extension Engine {
             if catchUp.undoesImports {
                 if mayStemFromImport(result, of: wait, ordinal) { continue }
                 // This action stays, and may still be waiting in the sender, so its entry must go on counting.
-                if result.kind == .trialEntered, released.contain(.init(playbook: result.name, time: result.decidedAt))
+                let entry = PlaybookState.Entry(playbook: result.name, time: result.decidedAt)
+                if result.kind == .trialEntered,
+                    released.contain(entry) || released.mayBeRepeated(entry, at: entry.time)
                 {
                     state.inheritedUntil = max(state.inheritedUntil ?? .min, result.decidedAt)
                 }

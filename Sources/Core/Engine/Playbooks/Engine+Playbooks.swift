@@ -304,6 +304,11 @@ private struct PlaybookPass {
         }
     }
 
+    /// Returns true if an undone import made the entry, and no order since then is a new occasion for its message.
+    private func isUndone(_ entry: PlaybookState.Entry) -> Bool {
+        engine.released.mayBeRepeated(entry, at: now) && entry.time > max(lastOrder, state.inheritedUntil ?? .min)
+    }
+
     private func reasonToSkip(_ playbook: Playbook) -> PlaybookReason? {
         let (source, rules) = (playbook.source, engine.rules)
         if !meetsCondition(playbook) { return .condition }
@@ -318,6 +323,9 @@ private struct PlaybookPass {
         {
             return .again
         }
+        // Once `again` has passed, the sender would not stop the repeat of a released entry either.
+        let undone = state.entries.last { $0.playbook == source.name && isUndone($0) }
+        if let undone, now - undone.time >= source.again { return .again }
         return rules.contact.isCapped(after: entries, at: now) ? .cap : nil
     }
 
@@ -336,7 +344,7 @@ private struct PlaybookPass {
             state.entries.addUnlessKnown(entry)
         }
         // Pruning keeps only as many entries as the cap counts, and a released one must not take the place of another.
-        if !state.entries.contains(where: engine.released.contain) {
+        if !state.entries.contains(where: engine.released.contain), !state.entries.contains(where: isUndone) {
             // While a one-off campaign is configured, its entry is what keeps it from being sent twice.
             engine.retention.prune(&state.entries) { [engine] in engine.rules.retention.knows(playbook: $0.playbook) }
         }

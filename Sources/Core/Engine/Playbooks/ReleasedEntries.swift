@@ -20,10 +20,21 @@ struct ReleasedEntries: Equatable {
     /// The time since which the sender has counted a playbook's actions. A playbook is missing if it always has.
     private var countedSince: [String: Int64] = [:]
 
+    /// Precedes the playbook's name in a period that releases nothing, and serves `mayBeRepeated`.
+    private static let undonePrefix = "undone "
+
     var isEmpty: Bool { releases.isEmpty && countedSince.isEmpty }
 
     func contain(_ entry: PlaybookState.Entry) -> Bool {
         releases.contains { $0.from < entry.time && entry.time <= $0.to && $0.playbook == entry.playbook }
+    }
+
+    /// Returns true if the entry dates from an undone import, and the right file may repeat it once `again` has passed.
+    func mayBeRepeated(_ entry: PlaybookState.Entry, at now: Int64) -> Bool {
+        releases.contains {
+            now < $0.expiry && $0.from < entry.time && entry.time <= $0.to
+                && $0.playbook == Self.undonePrefix + entry.playbook
+        }
     }
 
     /// Returns the entries that count towards the cap and `again` when a customer is about to enter `playbook`.
@@ -57,6 +68,12 @@ struct ReleasedEntries: Equatable {
     mutating func release(_ period: ClosedRange<Int64>, under rules: Ruleset) {
         for source in rules.playbooksCountedBySender where source.onceTime == nil {
             release(source, from: period.lowerBound, to: period.upperBound, rules.contact)
+        }
+        let (from, to) = (period.lowerBound, period.upperBound)
+        for source in rules.playbooks.map(\.source) where source.onceTime == nil {
+            let expiry = to + 14 * CivilTime.millisecondsPerDay + source.wait
+            if from + source.again >= expiry { continue }
+            releases.append(Release(playbook: Self.undonePrefix + source.name, from: from, to: to, expiry: expiry))
         }
     }
 
