@@ -293,6 +293,22 @@ def test_later_erasures_merges_and_rules_stay(shop: Shop) -> None:
     shop.wait_for("the new tier", lambda: (KNOWN, "four") in shop.crm.moves())
 
 
+def test_an_erased_id_that_the_file_brought_back_is_erased_again(shop: Shop) -> None:
+    playbook = {"name": "thanks", "trigger": {"ladder": "tier", "to": "second"}, "holdout": "0%"}
+    till = Till(shop, erasure={"within": "30d"}, playbooks=[playbook])
+    till.go_to(START)
+    till.send(till.export([(name, name, START - 60, 10, "paid") for name in ("ann", "ben")], START, announces=True))
+    shop.rfmd("erase ann --yes")
+    till.go_to(now := START + HOUR)
+    till.send(till.export([(f"w{n}", "ann", now - 60 * n, 10, "paid") for n in (1, 2)], now, announces=True))
+    till.go_to(START + 4 * HOUR)
+    shop.wait_for("the action", lambda: till.records("rfm.actions") == 1)
+    undo(shop)
+    await_totals(shop, {"ben": (1, 1_000)})
+    has_returned = "created a new customer" in shop.rfmd("erase --verify ann", None)
+    expect((has_returned, till.records("rfm.identity"), till.records("rfm.actions")), (False, 2, 2))
+
+
 def test_the_first_file_and_its_fit(shop: Shop) -> None:
     """With the wrong file's fit, nobody in the right one would reach the top."""
     till = Till(shop, ladders=first_fit.LADDER, cockpit=shop.settings["cockpit"] | {"uploads": True})

@@ -46,11 +46,12 @@ extension Engine {
     }
 
     /// Tells subscribers that an id which only the import had brought has no orders, and keeps no customer for it. An
-    /// erasure event would make marketing systems delete the person.
+    /// erasure event would make marketing systems delete the person, so only an id that was erased before gets one.
     func dismissIfImported(_ id: UnsafeRawBufferPointer, _ state: CatchUp) {
         let isKnown = hasCustomer(id) || state.expectation(of: id) != nil
         recreateIfLost(id)
         guard !isKnown, let ordinal = catchUp(id, to: state.publishedUpTo) else { return }
+        if state.lingering.contains(Array(id)) { return erase(id, at: nil, announcedAt: nil, mute: .none) }
         adoptTrials(ordinal)
         withCorrection(ordinal) { features, decision in
             announceDifferences(features, decision, isLeaving: true, hasNoSuccessor: true)

@@ -153,6 +153,15 @@ package struct ErasedList: Sendable {
         }
     }
 
+    /// Forgets the returns that `older` lacks, and that were found at these offsets of a topic with one partition.
+    package mutating func forgetReturns(at offsets: Range<Int64>, of topic: String, since older: ErasedList) {
+        for (id, var erasure) in erasures where erasure.returnedAt != older.erasures[id]?.returnedAt {
+            guard let offset = erasure.offsetsAtReturn[topic]?.first, offsets.contains(offset) else { continue }
+            (erasure.returnedAt, erasure.offsetsAtReturn, erasure.latestReadAtReturn) = (nil, [:], nil)
+            erasures[id] = erasure
+        }
+    }
+
     /// Stores an erasure, and returns the records to write.
     mutating func set(_ erasure: Erasure, for id: [UInt8]) -> [Record] {
         var records: [Record] = []

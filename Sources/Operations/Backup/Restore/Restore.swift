@@ -138,6 +138,7 @@ package final class Restore {
             $0 == topics.requests ? sameOffsets($0) != nil : !plan.renumbered.contains($0)
         }
         if !options.isRecount { all.erased.keepOffsets(in: kept) }
+        if let undone { all.erased.forgetReturns(at: undone.offsets, of: topics.requests, since: erasedInBackup) }
         all.erased.expectAnnouncements(since: erasedInBackup)
         lasting = all
         return stored
@@ -349,6 +350,7 @@ package final class Restore {
             }
             buffers[shard].removeAll()
         }
+        var erasedInUndo: Set<[UInt8]> = []
         var isComplete = plan.unreadable.allSatisfy([backup.topics["versions"], backup.topics["erased"]].contains)
         for partition in 0..<plan.partitions {
             let starts = published.map {
@@ -367,6 +369,7 @@ package final class Restore {
                 let isNewcomer = id.respelledAddress != nil && erased[id]?.covers(event.decidedAt) == false
                 if !isNewcomer || event.kind == .customerErased { noteIfNewlyErased(id) }
                 if event.order.genesis > events.createdAt { announcedByLaterState.insert(Array(id)) }
+                if options.undoesImports && erased[id] != nil { erasedInUndo.insert(Array(id)) }
                 buffers[shard].appendLengthPrefixed(id)
                 [event].encoded.withUnsafeBytes(buffers[shard].appendLengthPrefixed)
                 if buffers[shard].count > 1 << 18 { try store(shard) }
@@ -374,7 +377,7 @@ package final class Restore {
             try events.read(cluster.reader, headers: cluster.headers, progress: {}, body: add)
         }
         let lacksInputs = plan.mayLackInputs
-        let stillErased = announcedByLaterState.filter { id in
+        let stillErased = announcedByLaterState.union(erasedInUndo).filter { id in
             erased[exactly: id].map { $0.returnedAt == nil } ?? false
         }
         return { [self] shard, engine in
@@ -387,9 +390,9 @@ package final class Restore {
                         // An id whose inputs may be lost becomes a customer at the end of the gap. That must not happen
                         // to an erased id, nor to an address in an unusual spelling, which an erasure in the gap would
                         // miss because it searches only the customers for other spellings.
-                        // An undo keeps no customer for such an id, so its spelling does not matter.
+                        // An undo keeps no customer for such an id, so neither matters there.
                         let mayBeLost =
-                            erased[id] == nil && (options.undoesImports || lacksInputs && id.respelledAddress == nil)
+                            options.undoesImports || lacksInputs && erased[id] == nil && id.respelledAddress == nil
                         try engine.addAnnouncements(reader.readLengthPrefixed(), for: id, mayBeLost: mayBeLost)
                     }
                 }
