@@ -258,6 +258,24 @@ def test_an_action_is_withdrawn_although_its_trigger_stands(shop: Shop) -> None:
     expect([each["subject"] for each in till.events() if each["type"] == "rfm.action.withdrawn.v1"], ["ann"])
 
 
+def test_campaign_results_lose_the_files_orders(shop: Shop) -> None:
+    """Only the wrong file says that Ann ordered on the day after she was thanked."""
+    trigger = {"ladder": "tier", "to": "second"}
+    till = Till(shop, playbooks=[{"name": "thanks", "trigger": trigger, "holdout": "0%", "measure": {"for": "1d"}}])
+    for hour in range(2):
+        till.go_to(now := START + hour * HOUR)
+        till.send(till.export([(f"o{hour}", "ann", now - 60, 10, "paid")], now, announces=True))
+    till.go_to(now := START + 12 * HOUR)
+    shop.wait_for("the action", lambda: till.records("rfm.actions") == 1)
+    till.send(till.export([("wrong", "ann", now - 60, 70, "paid")], now, announces=True))
+    till.go_to(START + 3 * DAY)
+    outcomes = "campaigns.db", "SELECT orders, spend FROM members"
+    shop.wait_for("the wrong result", lambda: stored(shop, *outcomes) == [(1, 7_000)])
+    undo(shop)
+    overview = shop.data / "cockpit.socket", "/v1/overview"
+    shop.wait_for("the right result", lambda: request(*overview)[0] == 200 and stored(shop, *outcomes) == [(0, 0)])
+
+
 def test_contacts_and_grants_go_but_opt_outs_stay(shop: Shop) -> None:
     open_shop(shop, attributes={"email": "contact", "marketing": "consent"})
     rows = f"customer-00000,a@mail.example,subscribed\n{KNOWN},b@mail.example,unsubscribed\n"

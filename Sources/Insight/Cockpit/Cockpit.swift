@@ -129,7 +129,7 @@ package final class Cockpit: Sendable {
         let historyHolder = HistoryHolder()
         aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule, fitter: fitter) {
             aggregates in
-            historyHolder.history.withLock { $0 }?.save(aggregates, of: AllShards(shards))
+            historyHolder.history.withLock { $0 }?.save(aggregates, of: AllShards(shards), campaigns: campaignRecorder)
         }
         self.historyHolder = historyHolder
     }

@@ -192,6 +192,11 @@ package final class CampaignStore: StatementRunner, Sendable {
         return hasDeleted
     }
 
+    /// Has the members measured again who were measured since `time`. An erased member keeps their outcome.
+    package func forgetOutcomes(since time: Int64) throws(DatabaseFailure) {
+        try run("UPDATE members SET \(Database.unmeasured) WHERE measured_at >= ? AND customer > 0", .number(time))
+    }
+
     // MARK: Playbooks
 
     /// Stores a playbook's margin, spend limit and costs for all of its phases. An arm that is not in `costs` keeps its
@@ -231,7 +236,7 @@ package final class CampaignStore: StatementRunner, Sendable {
 }
 
 extension Database {
-    private static let unmeasured =
+    fileprivate static let unmeasured =
         "measured_at = NULL, orders = NULL, spend = NULL, orders_before = NULL, spend_before = NULL"
 
     func id(of name: String, phase: String) throws(DatabaseFailure) -> Int64? {

@@ -86,7 +86,7 @@ package final class HistoryQueries: Sendable {
     }
 
     /// Saves a scan's aggregates for today and earlier days. Anything that fails is retried after the next scan.
-    package func save(_ aggregates: CustomerAggregates, of shards: AllShards) {
+    package func save(_ aggregates: CustomerAggregates, of shards: AllShards, campaigns: CampaignRecorder? = nil) {
         // Save nothing if a shard is missing from the scan, or if its replica is still catching up.
         guard aggregates.metadata.respondingShards == aggregates.metadata.shardCount,
             aggregates.lag < HistoryQueries.maxLag
@@ -101,7 +101,7 @@ package final class HistoryQueries: Sendable {
         }
         do throws(DatabaseFailure) {
             if let time = try store.metadataValue(HistoryStore.undoneSinceKey) {
-                return try finishUndo(since: time, shards)
+                return try finishUndo(since: time, shards, campaigns?.store)
             }
             try ChangeCalendar.noteFile(aggregates, in: store)
             try saveOrderAggregates(aggregates, rewritesAllDays: rewritesAllDays)
@@ -124,7 +124,8 @@ package final class HistoryQueries: Sendable {
 
     /// Removes the changes of an undone import as soon as possible. A restored shard responds only once it has published
     /// its corrections, but a replica may still have the state from before the undo.
-    private func finishUndo(since time: Int64, _ shards: AllShards) throws(DatabaseFailure) {
+    private func finishUndo(since time: Int64, _ shards: AllShards, _ campaigns: CampaignStore?) throws(DatabaseFailure)
+    {
         defer { pastDidChange() }
         guard let restoredAt = try? shards.scanShards({ $0.createdAt }).min(), restoredAt > time,
             awaitEvents(before: TrustedClock.systemClocks().real, deadline: TrustedClock.monotonic() + 5_000)
@@ -132,6 +133,7 @@ package final class HistoryQueries: Sendable {
         let ids = try store.idsChanged(from: time, to: restoredAt)
         let kept = try? shards.scan { engine, _ in ids.filter { $0.withUnsafeBytes(engine.hasCustomer) } }
         guard let kept else { return }
+        try campaigns?.forgetOutcomes(since: time - CampaignMeasurer.correctionPeriod)
         try store.finishUndo(since: time, gone: Set(ids).subtracting(kept.joined()))
         state.withLock { $0.prospectsDay = .min }
     }
