@@ -20,7 +20,8 @@ package struct ImportUndo {
     private let point: UndoPoint
 
     package static let whatStays =
-        "Messages that were sent cannot be taken back. Live orders, erasures and all opt-outs stay."
+        "Messages that were sent cannot be taken back, and withdrawn actions stay withdrawn. "
+        + "Live orders, erasures and all opt-outs stay."
     /// How long an import waits for a daemon that is catching up, as it is just after an undo.
     private static let catchUpMilliseconds: Int64 = 120_000
 
