@@ -270,6 +270,7 @@ def test_campaign_results_lose_the_files_orders(shop: Shop) -> None:
     till.send(till.export([("wrong", "ann", now - 60, 70, "paid")], now, announces=True))
     till.go_to(START + 3 * DAY)
     outcomes = "campaigns.db", "SELECT orders, spend FROM members"
+    shop.wait_for("the store", (shop.data / "cockpit/campaigns.created").exists)
     shop.wait_for("the wrong result", lambda: stored(shop, *outcomes) == [(1, 7_000)])
     undo(shop)
     overview = shop.data / "cockpit.socket", "/v1/overview"
@@ -315,14 +316,15 @@ def test_an_erased_id_that_the_file_brought_back_is_erased_again(shop: Shop) -> 
     playbook = {"name": "thanks", "trigger": {"ladder": "tier", "to": "second"}, "holdout": "0%"}
     till = Till(shop, erasure={"within": "30d"}, playbooks=[playbook])
     till.go_to(START)
-    till.send(till.export([(name, name, START - 60, 10, "paid") for name in ("ann", "ben")], START, announces=True))
+    others = {f"other-{number}": (1, 1_000) for number in range(12)}
+    till.send(till.export([(name, name, START - 60, 10, "paid") for name in ("ann", *others)], START, announces=True))
     shop.rfmd("erase ann --yes")
     till.go_to(now := START + HOUR)
     till.send(till.export([(f"w{n}", "ann", now - 60 * n, 10, "paid") for n in (1, 2)], now, announces=True))
     till.go_to(START + 4 * HOUR)
     shop.wait_for("the action", lambda: till.records("rfm.actions") == 1)
     undo(shop)
-    await_totals(shop, {"ben": (1, 1_000)})
+    await_totals(shop, others)
     has_returned = "created a new customer" in shop.rfmd("erase --verify ann", None)
     expect((has_returned, till.records("rfm.identity"), till.records("rfm.actions")), (False, 2, 2))
 
