@@ -21,6 +21,8 @@ package struct BackupSaving {
 
     /// A lenient backup has found nothing to save.
     struct NoState: Error, CustomStringConvertible { let description: String }
+    /// A strict backup must wait until the daemon has caught up after a restore or a recount.
+    struct CatchingUp: Error, CustomStringConvertible { let description: String }
 
     private let reporter: Reporter
 
@@ -116,12 +118,12 @@ package struct BackupSaving {
         // Try again if the daemon deletes records before they are copied. A pipe allows only one attempt.
         var attempts = StreamFile.isStream(path) ? 1 : 5
         while true {
-            var (isOvertaken, isEmpty) = (false, false)
+            var (isOvertaken, isEmpty, isCatchingUp) = (false, false, false)
             do {
                 return try StreamFile.write(path) { (sink) throws(TextFailure) in
                     let writer = try BackupWriter(time: TrustedClock().now(), group: client.group, sink)
                     do throws(TransportFailure) {
-                        try cut(configuration, client, to: writer, isLenient: isLenient)
+                        try cut(configuration, client, to: writer, isLenient: isLenient, isCatchingUp: &isCatchingUp)
                     } catch {
                         guard case .abort = error else { throw client.failure(error) }
                         isOvertaken = true
@@ -138,6 +140,7 @@ package struct BackupSaving {
                 }
             } catch {
                 if isEmpty && isLenient { throw NoState(description: failureText(error)) }
+                if isCatchingUp && !isLenient { throw CatchingUp(description: failureText(error)) }
                 attempts -= 1
                 if !isOvertaken || attempts == 0 { throw error }
             }
@@ -145,7 +148,8 @@ package struct BackupSaving {
     }
 
     private func cut(
-        _ configuration: Configuration, _ client: any Brokers, to writer: BackupWriter, isLenient: Bool
+        _ configuration: Configuration, _ client: any Brokers, to writer: BackupWriter, isLenient: Bool,
+        isCatchingUp: inout Bool
     ) throws(TransportFailure) {
         let (topics, snapshots, admin) = (configuration.outputs, configuration.settings.snapshots, try client.admin())
         let partitions = try admin.topics()
@@ -173,6 +177,8 @@ package struct BackupSaving {
         let shards = CommittedShards(topics, client, reader, storage) {
             line?.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
         }
-        try BackupCut(options, reader, clock, writer) { line?.show("reading \($0)") }.run(shards)
+        let backupCut = BackupCut(options, reader, clock, writer) { line?.show("reading \($0)") }
+        defer { isCatchingUp = backupCut.isCatchingUp }
+        try backupCut.run(shards)
     }
 }

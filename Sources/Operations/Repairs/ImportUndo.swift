@@ -22,7 +22,7 @@ package struct ImportUndo {
     package static let whatStays =
         "Messages that were sent cannot be taken back, and withdrawn actions stay withdrawn. "
         + "Live orders, erasures and all opt-outs stay."
-    /// How long an import waits for a daemon that is catching up, as it is just after an undo.
+    /// How long an import waits for a daemon that is catching up, as it is just after a restore.
     private static let catchUpMilliseconds: Int64 = 120_000
 
     package init(_ configuration: Configuration) {
@@ -67,9 +67,7 @@ package struct ImportUndo {
             do {
                 _ = try BackupSaving(reporter).writeFromKafka(point.backup, configuration, isLenient: false)
                 return
-            } catch {
-                let isCatchingUp = failureText(error).contains(BackupCut.catchUpOmission) && !log.isStopped
-                guard isCatchingUp, TrustedClock.monotonic() < deadline else { throw error }
+            } catch is BackupSaving.CatchingUp where !log.isStopped && TrustedClock.monotonic() < deadline {
                 usleep(500_000)
             }
         }

@@ -40,6 +40,8 @@ package final class BackupCut {
     package static let catchUpOmission =
         "rfmd has not caught up since its restore or recount: let it run, and then make a new backup"
 
+    /// Whether `run` has met a shard that is catching up.
+    package private(set) var isCatchingUp = false
     private let options: Options
     private let reader: any WatermarkReader
     private let clock: TrustedClock
@@ -117,7 +119,10 @@ package final class BackupCut {
             let shard = BackupShard(
                 record: state.record, version: state.version, previousVersion: state.previousVersion)
         else { preconditionFailure("a shard that was loaded cannot be decoded") }
-        if state.engine.isCatchingUp { try copier.omit(Self.catchUpOmission) }
+        if state.engine.isCatchingUp {
+            isCatchingUp = true
+            try copier.omit(Self.catchUpOmission)
+        }
         let events = TopicPartition(topic: options.topics.events, partition: index)
         let needs: [(BackupTopic, Bool)] = [
             (.intake, shard.version.mappings.contains { $0.topic == events.topic }),
