@@ -155,6 +155,26 @@ package final class Cockpit: Sendable {
         set { historyHolder.history.withLock { $0 = newValue } }
     }
 
+    /// Forgets all that was computed from a state which a restore, a recount or the undo of an import has replaced.
+    package func forgetResults() {
+        fitter.forgetDisplayOnlyFit()
+        aggregatesCache.removeAll()
+        customerListCache.removeAll()
+        followUpCache.removeAll()
+        followUpEffectCache.removeAll()
+        indexCache.removeAll()
+        backtester.cache.removeAll()
+        reachReplays.cache.removeAll()
+        campaignRecorder?.invalidateSummaries()
+    }
+
+    /// Starts the scan after which the history drops an undone import. Returns false if the history holds none.
+    package func removeUndoneImportIfDue() -> Bool {
+        guard (try? history?.store.metadataValue(HistoryStore.undoneSinceKey)) != nil else { return false }
+        aggregatesCache.refresh()
+        return true
+    }
+
     /// Saves the daily aggregates when they are due, even if no user requests them. Call it once a second.
     package func saveDailyAggregatesIfDue() {
         guard let history, history.isDue(ordersKnownUntil: shards.ordersKnownUntil) else { return }

@@ -25,6 +25,7 @@ package final class CockpitService {
     private var stores: CockpitStores
     private let cockpit: Cockpit
     private let monitor: ShopMonitor
+    private var stateWatch: StateWatch
     private let sources: SourcesFeed
     /// The HTTP listeners, or nil if a `PageServer` serves the cockpit.
     private let listeners: CockpitListeners?
@@ -56,6 +57,7 @@ package final class CockpitService {
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
         self.logger = logger
+        stateWatch = StateWatch(board)
         monitor = ShopMonitor(board, configuration.settings)
         let client = configuration.brokers(instance: "\(configuration.instance)-cockpit")
         let marker = AccessMarker(client: client, topic: configuration.outputs.versions, logger: logger)
@@ -191,6 +193,7 @@ package final class CockpitService {
         if stores.campaigns?.isCatchingUp == true, !trialFeeds.isEmpty, trialFeeds.allSatisfy(\.isCaughtUp) {
             stores.campaigns?.isCatchingUp = false
         }
+        stateWatch.poll(shards, cockpit)
         if TrustedClock.monotonic() < nextMaintenanceAt { return }
         nextMaintenanceAt = TrustedClock.monotonic() + 1_000
         listeners?.poll()

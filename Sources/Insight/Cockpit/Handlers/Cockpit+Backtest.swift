@@ -10,7 +10,7 @@ import Synchronization
 /// Runs one historical analysis at a time, to limit memory and CPU use.
 final class Backtester: Sendable {
     fileprivate let running = Mutex(())
-    fileprivate let cache = ResultCache<[UInt8]>()
+    let cache = ResultCache<[UInt8]>()
 }
 
 extension Cockpit {

@@ -9,7 +9,7 @@ import Synchronization
 /// Lets only one request at a time replay past orders, to limit memory and CPU use.
 final class ReachReplays: Sendable {
     fileprivate let running = Mutex(())
-    fileprivate let cache = ResultCache<PlaybookReach>()
+    let cache = ResultCache<PlaybookReach>()
 }
 
 extension Cockpit {

@@ -38,6 +38,8 @@ package final class Fitter: Sendable {
 
     package func setHorizon(_ days: Int64?) { horizon.withLock { $0 = days } }
 
+    package func forgetDisplayOnlyFit() { state.withLock { $0 = State() } }
+
     /// Makes a new fit for `rules` that also covers `others`. If `horizon` is nil, the configured horizon is used.
     package func fit(
         _ rules: VersionCompatibility.CompiledVersion, covering others: [Ruleset] = [], horizon: Int64? = nil

@@ -58,6 +58,7 @@ package final class CustomerAggregatesCache: Sendable {
                 ($0.aggregates, $0.problem, $0.finishedScans > finishedScans)
             }
             if isFinished, let problem { throw problem }
+            if isFinished && aggregates == nil { return try current() }
             if let aggregates, isFinished || TrustedClock.monotonic() - requestedAt > CustomerAggregatesCache.maxWait {
                 return aggregates
             }
@@ -80,6 +81,15 @@ package final class CustomerAggregatesCache: Sendable {
     package func reflectsActiveRules() -> Bool {
         let active = shards.query { _ in }.appliedVersions
         return !active.contains(nil) && (try? current())?.metadata.appliedVersions == active
+    }
+
+    package func removeAll() {
+        state.withLock { $0.aggregates = nil }
+        selections.removeAll()
+        portraits.removeAll()
+        changes.removeAll()
+        revenueByRung.removeAll()
+        histories.removeAll()
     }
 
     /// Starts a new scan in the background and does not wait for it.

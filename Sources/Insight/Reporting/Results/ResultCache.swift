@@ -10,6 +10,8 @@ package final class ResultCache<Value: Sendable>: Sendable {
     }
 
     private let entries = Mutex<[Entry]>([])
+    /// Counts the calls of `removeAll`, so that a result which was being computed during one is not kept.
+    private let removals = Atomic(0)
     private static var capacity: Int { 8 }
     /// How long a result stays available for paging, in milliseconds.
     private static var retention: Int64 { 300_000 }
@@ -22,7 +24,10 @@ package final class ResultCache<Value: Sendable>: Sendable {
         (self.freshAge, self.keeps) = (freshAge, keeps)
     }
 
-    package func removeAll() { entries.withLock { $0 = [] } }
+    package func removeAll() {
+        removals.add(1, ordering: .sequentiallyConsistent)
+        entries.withLock { $0 = [] }
+    }
 
     /// Returns the cached result for `key`, or computes and caches it. If `requiresFresh` is true, a cached result is
     /// only used if it is no older than `freshAge`, and if `isCurrent` accepts it.
@@ -40,9 +45,11 @@ package final class ResultCache<Value: Sendable>: Sendable {
         {
             return cached
         }
+        let removalsBefore = removals.load(ordering: .sequentiallyConsistent)
         let value = try compute()
         guard keeps(value) else { return value }
         entries.withLock { entries in
+            if removals.load(ordering: .sequentiallyConsistent) != removalsBefore { return }
             entries.removeAll { $0.key == key || $0.createdAt < now - max(freshAge, ResultCache.retention) }
             if entries.count >= ResultCache.capacity { entries.removeFirst() }
             entries.append(Entry(key: key, value: value, createdAt: now))

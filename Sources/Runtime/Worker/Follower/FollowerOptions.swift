@@ -80,18 +80,21 @@ package struct FollowerStatus: Sendable, Equatable {
         package var ordersKnownUntil: Int64?
         /// True while customers wait for the orders that a recount has deleted.
         package var isAwaitingImport: Bool
+        /// When this state began or was restored, in ms.
+        package var createdAt: Int64?
 
         package init(
             index: Int32, problem: String? = nil, customers: Int = 0, batch: UInt64 = 0, asOf: Int64? = nil,
             lagMilliseconds: Int64? = nil, appliedJournalOffset: Int64 = 0, millisecondsSinceCaughtUp: Int64? = nil,
-            confirmedAt: Int64? = nil, ordersKnownUntil: Int64? = nil, isAwaitingImport: Bool = false
+            confirmedAt: Int64? = nil, ordersKnownUntil: Int64? = nil, isAwaitingImport: Bool = false,
+            createdAt: Int64? = nil
         ) {
             (self.index, self.problem, self.customers, self.batch) = (index, problem, customers, batch)
             (self.asOf, self.lagMilliseconds) = (asOf, lagMilliseconds)
             self.appliedJournalOffset = appliedJournalOffset
             self.millisecondsSinceCaughtUp = millisecondsSinceCaughtUp
             (self.confirmedAt, self.ordersKnownUntil) = (confirmedAt, ordersKnownUntil)
-            self.isAwaitingImport = isAwaitingImport
+            (self.isAwaitingImport, self.createdAt) = (isAwaitingImport, createdAt)
         }
 
         /// Returns how long ago the whole journal was last known to be applied, in ms, or nil if it never was.

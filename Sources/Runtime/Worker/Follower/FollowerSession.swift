@@ -149,7 +149,8 @@ final class FollowerSession {
                 appliedJournalOffset: followed.appliedJournalOffset(),
                 millisecondsSinceCaughtUp: followed.millisecondsSinceCaughtUp, confirmedAt: followed.confirmedAt,
                 ordersKnownUntil: followed.shard?.engine.ordersKnownUntil,
-                isAwaitingImport: followed.shard?.engine.isAwaitingImport == true)
+                isAwaitingImport: followed.shard?.engine.isAwaitingImport == true,
+                createdAt: followed.shard?.genesis.createdAt)
         }
         let verified = shards.reduce(previouslyVerified) { $0 + $1.verifiedBatches }
         follower.update { ($0.shards, $0.verifiedBatches) = (status, verified) }

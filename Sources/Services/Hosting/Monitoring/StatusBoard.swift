@@ -18,8 +18,15 @@ package final class StatusBoard: Sendable {
     private let posted = Mutex<[ServiceName: Posted]>([:])
     /// A separate service that has never responded is no problem, because it may run on another machine.
     private let haveResponded = Mutex<Set<ServiceName>>([])
+    private let shownState = Mutex<Int64?>(nil)
 
     package init(hasAllServices: Bool) { self.hasAllServices = hasAllServices }
+
+    /// When the state that this process's cockpit shows began or was restored, in ms.
+    package var shownStateTime: Int64? {
+        get { shownState.withLock { $0 } }
+        set { shownState.withLock { $0 = newValue } }
+    }
 
     /// Any thread may call the closures. Only the sender has `destinations`, which is the body of its /status.
     package func post(
