@@ -37,7 +37,7 @@ export function undoStrip(undo) {
   const strip = (...parts) => h('div', { class: 'strip', role: 'status' }, parts);
   if (!undo) return wasRunning ? strip(icon('check'), h('p', {}, t('upload.undo.done'))) : null;
   wasRunning = undo.running;
-  if (undo.running) return strip(h('p', {}, t('upload.undo.running', words(undo))));
+  if (undo.running) return strip(h('p', {}, t(undo.problem ? 'upload.undo.held' : 'upload.undo.running', words(undo))));
   return strip(
     h('p', {}, undo.problem && h('b', {}, t('upload.undo.failed'), ' '), t('upload.undo.offer', words(undo))),
     h('button', { type: 'button', class: 'button', onclick: () => confirmUndo(undo) }, t('upload.undo')),

@@ -80,7 +80,7 @@ def check(shop: Shop, visit: Visit) -> None:
     expect_text(visit, "dialog", "已发出的消息")
     page.click("dialog .primary")
     page.wait_for_selector(".strip:has-text('已撤回')")
-    await_totals(shop, SALES)
+    expect(shop.totals() == SALES, "the page reports the undo before the cockpit shows it")
     drop(visit, "again.csv", BOOK, ".comparison")
     expect(not page.locator("fieldset").count(), "a known layout is asked about again")
     expect(page.locator(".comparison dd").all_inner_texts() == ["0", "0", "3"], "the day book is read differently")

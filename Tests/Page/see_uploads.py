@@ -242,6 +242,8 @@ def own_upload_is_taken_back(place: Place) -> None:
             expect(not offer["running"], "the undo began before its confirmation")
             page.press("dialog .primary", "Enter")
             page.wait_for_selector(".drop", state="detached")
+            offer["problem"] = "the daemon is not running"
+            page.locator(".upload .strip", has_text=re.compile("administrator|管理员")).wait_for()
             listed["undo"] = None
             page.wait_for_selector(".drop")
             expect_text(visit, ".upload .strip", done)

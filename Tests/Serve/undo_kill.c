@@ -1,5 +1,6 @@
 // Preloaded into `rfmd serve` (LD_PRELOAD), this kills it and its child `rfmd undo --scheduled` at the child's Nth sync or
 // deletion of a file. RFMD_KILL_AT is N. Every lasting step of an undo makes one of these calls.
+// With RFMD_KILL_ONLY_CHILD, `rfmd serve` survives.
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <signal.h>
@@ -20,7 +21,7 @@ __attribute__((constructor)) static void arm(int count, char **arguments) {
 
 static int after_step(long result) {
   if (result == 0 && supervisor > 1 && --steps_left == 0) {
-    if (getppid() == supervisor) kill(supervisor, SIGKILL);
+    if (getppid() == supervisor && !getenv("RFMD_KILL_ONLY_CHILD")) kill(supervisor, SIGKILL);
     raise(SIGKILL);
   }
   return (int)result;

@@ -45,7 +45,6 @@ def await_totals(shop: Shop, wanted: dict[str, tuple[int, int]]) -> None:
 
 def undo(shop: Shop) -> None:
     expect_words(shop.rfmd("undo --yes"), "Messages that were sent cannot be taken back", "The import is taken back")
-    shop.await_catch_up()
 
 
 def matching(shop: Shop, rule: str) -> list[str]:
@@ -93,9 +92,48 @@ def test_a_manager_takes_back_an_upload_without_a_grace_period(shop: Shop) -> No
     listed = manager.call("GET", "")
     expect((listed["undo"], listed["current"], listed["latest"]), (None, None, []))
     trail = "SELECT 1 FROM changes JOIN customers ON id = customer WHERE CAST(name AS TEXT) = 'stranger'"
-    overview = shop.data / "cockpit.socket", "/v1/overview"
-    shop.wait_for("the history", lambda: request(*overview)[0] == 200 and not stored(shop, "history.db", trail))
+    expect(stored(shop, "history.db", trail), [])
     expect_words(shop.rfmd("undo --yes", status=1), ABSENT)
+
+
+def test_the_cockpit_is_right_as_soon_as_the_undo_ends(shop: Shop) -> None:
+    """The later pages of a list come from a result that is kept for minutes."""
+    def listed() -> int | None:
+        return json.loads(request(shop.data / "cockpit.socket", "/v1/customers?page=2")[1]).get("total")
+
+    upload_wrong_file(open_shop(shop))
+    shop.wait_for("the file", lambda: "stranger" in shop.totals())
+    expect(listed(), 3)
+    undo(shop)
+    expect((listed(), shop.totals()), (2, shop.ledger.totals()))
+
+
+def test_the_command_reports_a_daemon_that_does_not_start(shop: Shop) -> None:
+    upload_wrong_file(open_shop(shop))
+    shop.stop()
+    with socket.create_server(("127.0.0.1", shop.ports["daemon"])):
+        shop.launch()
+        shop.await_log(WELCOME)
+        expect_words(shop.rfmd("undo --yes", status=1), "is not finished", "the daemon is not running")
+        shop.kill()
+    shop.start()
+    shop.await_log("code=import_undone")
+    check_corrections(shop)
+
+
+def test_the_command_reports_an_undo_that_fails_halfway(shop: Shop) -> None:
+    """The undo has about 35 steps, and has changed the shop by the twelfth."""
+    library = build_library("Tests/Serve/undo_kill.c", shop.folder)
+    shop.environment |= {"LD_PRELOAD": library, "RFMD_KILL_AT": "20", "RFMD_KILL_ONLY_CHILD": "1"}
+    manager = open_shop(shop)
+    upload_wrong_file(manager)
+    expect_words(shop.rfmd("undo --yes", status=1), "is not finished")
+    offer = manager.call("GET", "")["undo"]
+    assert offer["running"] and offer["problem"], offer
+    shop.kill()
+    undo(shop)
+    shop.start()
+    check_corrections(shop)
 
 
 def test_no_webhook_is_refused_and_live_orders_stay(shop: Shop) -> None:
@@ -273,8 +311,7 @@ def test_campaign_results_lose_the_files_orders(shop: Shop) -> None:
     shop.wait_for("the store", (shop.data / "cockpit/campaigns.created").exists)
     shop.wait_for("the wrong result", lambda: stored(shop, *outcomes) == [(1, 7_000)])
     undo(shop)
-    overview = shop.data / "cockpit.socket", "/v1/overview"
-    shop.wait_for("the right result", lambda: request(*overview)[0] == 200 and stored(shop, *outcomes) == [(0, 0)])
+    shop.wait_for("the right result", lambda: stored(shop, *outcomes) == [(0, 0)])
 
 
 def test_contacts_and_grants_go_but_opt_outs_stay(shop: Shop) -> None:
@@ -284,7 +321,7 @@ def test_contacts_and_grants_go_but_opt_outs_stay(shop: Shop) -> None:
     shop.wait_for("the grant", lambda: matching(shop, "customer.marketing") == ["customer-00000"])
     expect_words(shop.rfmd("explain customer-00000"), "a@mail.example")
     undo(shop)
-    shop.wait_for("the opt-out", lambda: matching(shop, "customer.marketing == false") == [KNOWN])
+    expect(matching(shop, "customer.marketing == false"), [KNOWN])
     expect(matching(shop, "customer.marketing"), [])
     assert "a@mail.example" not in shop.rfmd("explain customer-00000")
 

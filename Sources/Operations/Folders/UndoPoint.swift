@@ -28,24 +28,28 @@ package struct UndoPoint: Sendable {
     }
 
     package var backup: String { "\(folder)/before\(BackupFormat.suffix)" }
+    /// An undo deletes the backup once it has restored it.
+    package var hasBackup: Bool { access(backup, F_OK) == 0 }
     private var note: NoteFile { NoteFile("\(folder)/import") }
     private var request: NoteFile { NoteFile("\(folder)/request") }
     private var failure: NoteFile { NoteFile("\(folder)/failure") }
+    private var obstacle: NoteFile { NoteFile("\(folder)/obstacle") }
 
     /// Who has asked for the undo, until it has ended.
     package var requester: String? { request.text }
 
     /// The import that can be taken back, or is being taken back.
     package var latest: UndoableImport? {
-        guard let noted, access(backup, F_OK) == 0 else { return nil }
-        return noted.isRunning || TrustedClock().now() < noted.until ? noted : nil
+        guard let noted else { return nil }
+        return noted.isRunning || hasBackup && TrustedClock().now() < noted.until ? noted : nil
     }
 
     private var noted: UndoableImport? {
         let lines = (note.text ?? "").split(separator: "\n").map(String.init)
         guard lines.count >= 2, let time = Int64(lines[1]) else { return nil }
         var found = UndoableImport(id: lines[0], files: Array(lines[2...]), time: time, until: time &+ lifetime)
-        (found.isRunning, found.problem) = (requester != nil, failure.text)
+        found.isRunning = requester != nil
+        found.problem = (found.isRunning ? obstacle : failure).text
         return found
     }
 
@@ -72,6 +76,7 @@ package struct UndoPoint: Sendable {
     }
 
     package func requestUndo(of id: String, by person: String) throws(TextFailure) {
+        obstacle.remove()
         if requester != nil && noted?.id == id { return }
         let held = try lock(waits: false)
         defer { withExtendedLifetime(held) {} }
@@ -80,16 +85,31 @@ package struct UndoPoint: Sendable {
         try write(person, to: request)
     }
 
+    /// Does nothing if another process has ended the undo, because the folder may belong to the next import by now.
+    package func endUndo() { if requester != nil && !hasBackup { discard() } }
+
     package func refuse(_ reason: String) {
         failure.write(reason)
         request.remove()
     }
 
-    /// The backup goes first, so that a kill leaves neither one that never expires, nor one that seems unused.
-    package func discard() {
+    /// Notes what holds up an undo that has begun, or with nil that nothing does.
+    package func setObstacle(_ reason: String?) {
+        guard let reason else { return obstacle.remove() }
+        if obstacle.text != reason { obstacle.write(reason) }
+    }
+
+    package func discardBackup() {
         guard let names = Files.names(inFolder: folder) else { return }
         for name in names where name.contains(BackupFormat.suffix) { unlink("\(folder)/\(name)") }
-        for file in [note, failure, request] { file.remove() }
+        _ = FileReplacement.syncFolder(folder)
+    }
+
+    /// The backup goes first, so that a kill leaves neither one that never expires, nor one that seems unused. The
+    /// request goes last, because it keeps the next import out.
+    package func discard() {
+        discardBackup()
+        for file in [note, failure, obstacle, request] { file.remove() }
         _ = FileReplacement.syncFolder(folder)
     }
 

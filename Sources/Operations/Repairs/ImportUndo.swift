@@ -24,6 +24,8 @@ package struct ImportUndo {
         + "Live orders, erasures and all opt-outs stay."
     /// How long an import waits for a daemon that is catching up, as it is just after a restore.
     private static let catchUpMilliseconds: Int64 = 120_000
+    /// How long `rfmd undo` waits for `rfmd serve`.
+    private static let waitMinutes: Int64 = 10
 
     package init(_ configuration: Configuration) {
         (self.configuration, point) = (configuration, UndoPoint(configuration.settings))
@@ -73,13 +75,37 @@ package struct ImportUndo {
         }
     }
 
-    /// Carries out the undo that was requested, if any. The daemon must be stopped, but the other services may run.
-    /// If this is interrupted, it can be run again.
+    /// Takes the import back, and returns when that is done. A running `rfmd serve` does the work, and this process does
+    /// whatever it has left undone.
+    package func takeBack(_ latest: UndoableImport, _ reporter: Reporter) throws {
+        try point.requestUndo(of: latest.id, by: "rfmd undo")
+        let (log, deadline) = (configuration.localLog(), TrustedClock.monotonic() + Self.waitMinutes * 60_000)
+        while log?.isServed == true, let running = point.latest, running.isRunning {
+            let timeout = "it takes over \(Self.waitMinutes) minutes: 'rfmd status' may say why"
+            if let reason = running.problem ?? (TrustedClock.monotonic() > deadline ? timeout : nil) {
+                throw TextFailure(text: "the undo is not finished, and rfmd keeps trying: \(reason)")
+            }
+            usleep(100_000)
+        }
+        if point.requester != nil {
+            do { try run(reporter) } catch {
+                noteFailure(failureText(error))
+                throw error
+            }
+            point.endUndo()
+        }
+        if let left = point.latest, left.time == latest.time {
+            throw TextFailure(text: "nothing was changed: \(left.problem ?? "rfmd's log has the reason")")
+        }
+    }
+
+    /// Restores the backup if that was requested, and leaves the request. The daemon must be stopped, but the other
+    /// services may run. If this is interrupted, it can be run again.
     package func run(_ reporter: Reporter) throws {
         let lock = try point.lock(waits: true)
         defer { withExtendedLifetime(lock) {} }
         if point.requester == nil { return }
-        if point.latest == nil { return point.discard() }
+        if point.latest == nil || !point.hasBackup { return point.discardBackup() }
         let ports = try LiveRestorePorts(configuration, reporter, isSupervised: true)
         var options = ports.options
         (options.undoesImports, options.acceptsLoss) = (true, try hasBegun())
@@ -92,7 +118,9 @@ package struct ImportUndo {
     }
 
     /// Call this after `run` has failed. It drops the request, unless the undo has changed the shop and must be finished.
-    package func giveUp(because reason: String) { if (try? hasBegun()) == false { point.refuse(reason) } }
+    package func noteFailure(_ reason: String) {
+        if (try? hasBegun()) == false { point.refuse(reason) } else { point.setObstacle(reason) }
+    }
 
     private func hasBegun() throws -> Bool {
         let published = try VersionsTopic.read(configuration)

@@ -116,7 +116,9 @@ package struct StateDeletion {
         where ["recount", "restore"].map(keptPath).contains(where: path.hasPrefix) && !path.hasSuffix(".snapshot") {
             unlink(path)
         }
-        UndoPoint(configuration.settings).discard()
+        let point = UndoPoint(configuration.settings)
+        // An undo keeps its request until its result is shown.
+        if isSupervised { point.discardBackup() } else { point.discard() }
     }
 
     /// The snapshots may be the last copy of something, so they are never deleted at once.

@@ -64,7 +64,7 @@ package final class ServeProcess {
         services = HostedServices(daemon: daemon, cockpit: cockpit, sender: sender, receiver: receiver)
         accepted = AcceptedConfiguration(configuration, services, logger)
         jobs = NightlyJobs(logger)
-        undo = UndoJob(daemon, jobs, logger)
+        undo = UndoJob(services, board, jobs, logger)
     }
 
     package func run() -> Int32 {

@@ -1,5 +1,7 @@
 // Carries out a requested undo of an import for `rfmd serve`. It stops only the daemon and the nightly jobs, and restores
-// in a child process. The request is a file, so the next start finishes an undo that was interrupted.
+// in a child process. The request is a file, so the next start finishes an undo that was interrupted. The undo
+// ends when the daemon has caught up and the cockpit shows the result.
+import Cockpit
 import Config
 import Folders
 import Hosting
@@ -15,6 +17,8 @@ final class UndoJob {
     private typealias Ending = (hasSucceeded: Bool, output: String)
 
     private let daemon: HostedService
+    private let cockpit: HostedService
+    private let board: StatusBoard
     private let jobs: NightlyJobs
     private let logger: Logger
     private let ending = Mailbox<Ending>()
@@ -22,12 +26,17 @@ final class UndoJob {
     private var requester: String?
     /// In monotonic ms. Until then the daemon may start, so that it reports the unfinished restore.
     private var retryAt: Int64 = 0
+    /// A time in ms that is later than the start of the former state, and no later than that of the restored one.
+    private var replacedAfter: Int64 = 0
+    /// After the restore, until when the undo waits for the cockpit, in monotonic ms. It keeps imports out meanwhile.
+    private var waitsUntil: Int64?
 
     private static let retryMilliseconds: Int64 = 15_000
     private static let patienceSeconds = 3_600
 
-    init(_ daemon: HostedService, _ jobs: NightlyJobs, _ logger: Logger) {
-        (self.daemon, self.jobs, self.logger) = (daemon, jobs, logger)
+    init(_ services: HostedServices, _ board: StatusBoard, _ jobs: NightlyJobs, _ logger: Logger) {
+        (daemon, cockpit) = (services.daemon, services.cockpit)
+        (self.board, self.jobs, self.logger) = (board, jobs, logger)
     }
 
     /// While this is true, the daemon must not start, and the configuration must not change.
@@ -36,7 +45,10 @@ final class UndoJob {
     func poll(_ configuration: Configuration) {
         let settings = configuration.settings
         if let ending = ending.take() { return finish(ending, configuration) }
-        if !isRunning, TrustedClock.monotonic() >= retryAt, let person = UndoPoint(settings).requester {
+        let point = UndoPoint(settings)
+        if let waitsUntil { return endIfShown(point, isOverdue: TrustedClock.monotonic() > waitsUntil) }
+        if !isRunning, TrustedClock.monotonic() >= retryAt, let person = point.requester {
+            replacedAfter = min(point.latest?.time ?? .min, TrustedClock().now())
             requester = person
             jobs.stop()
             daemon.requestStop()
@@ -56,13 +68,13 @@ final class UndoJob {
         let person = [("person", requester ?? "")]
         (child, requester) = (nil, nil)
         if ending.hasSucceeded {
-            logger.notice(.importUndone, "the latest import was taken back", person)
-            jobs.makeDue()
+            UndoPoint(configuration.settings).setObstacle(nil)
+            waitsUntil = TrustedClock.monotonic() + Int64(Self.patienceSeconds) * 1_000
         } else {
             let reason = String((ending.output.split(separator: "\n").last ?? "").trimmingPrefix("rfmd undo: "))
             logger.log(
                 .error, .undoFailed, "the latest import was not taken back", person + [("reason", reason)], id: reason)
-            ImportUndo(configuration).giveUp(because: reason)
+            ImportUndo(configuration).noteFailure(reason)
             if UndoPoint(configuration.settings).requester != nil {
                 retryAt = TrustedClock.monotonic() + Self.retryMilliseconds
             }
@@ -70,6 +82,21 @@ final class UndoJob {
         jobs.begin()
         // This ends the delay of a daemon that has failed before.
         daemon.reload(ReloadRequest { _ in })
+    }
+
+    private func endIfShown(_ point: UndoPoint, isOverdue: Bool) {
+        // A command may have ended the undo while this process was starting.
+        if let person = point.requester, !point.hasBackup {
+            if let problem = daemon.problem { return point.setObstacle("the daemon is not running: \(problem)") }
+            guard daemon.phase == .ready else { return }
+            point.setObstacle(nil)
+            let isShown = board.shownStateTime.map { $0 >= replacedAfter } ?? false
+            guard isShown || cockpit.problem != nil || isOverdue else { return }
+            point.endUndo()
+            logger.notice(.importUndone, "the latest import was taken back", [("person", person)])
+        }
+        waitsUntil = nil
+        jobs.makeDue()
     }
 
     func stop() { child?.terminate() }

@@ -3,7 +3,6 @@ import Cockpit
 import Config
 import Disk
 import Folders
-import Glibc
 import ImportSending
 import LocalLog
 import Model
@@ -26,20 +25,11 @@ enum UndoCommand {
         let files = latest.files.joined(separator: ", ")
         printOut("The latest import is \(files), from \(CivilTime.text(latest.time)).\n\(ImportUndo.whatStays)\n")
         try invocation.confirm("Take it back?")
-        try point.requestUndo(of: latest.id, by: "rfmd undo")
-        if log.isServed {
-            printError("Waiting for the running rfmd. If this takes long, look for undo_failed in its log.\n")
-        }
-        while log.isServed && point.requester != nil { usleep(100_000) }
-        do { try undo.run(.terminal) } catch {
-            undo.giveUp(because: failureText(error))
-            throw error
-        }
-        if let left = point.latest, left.time == latest.time {
-            throw invocation.failure("nothing was changed: \(left.problem ?? "rfmd's log has the reason")")
-        }
-        printOut("The import is taken back. rfmd corrects its subscribers once it has caught up.\n")
-        if !log.isServed { invocation.startStep(configuration.settings).show() }
+        if log.isServed { printError("Waiting for the running rfmd.\n") }
+        try undo.takeBack(latest, .terminal)
+        if log.isServed { return printOut("The import is taken back.\n") }
+        printOut("The import is taken back. rfmd corrects its subscribers after its next start.\n")
+        invocation.startStep(configuration.settings).show()
     }
 }
 

@@ -26,7 +26,7 @@ package struct UndoableImport: Sendable {
     package let time: Int64
     package let until: Int64
     package var isRunning = false
-    /// Why the last attempt has changed nothing.
+    /// Why the last attempt has changed nothing, or what holds up an undo that is running.
     package var problem: String?
 
     package init(id: String, files: [String], time: Int64, until: Int64) {
