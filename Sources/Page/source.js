@@ -38,32 +38,12 @@ export function doubtNotice(lastUpload) {
 export const tableName = label =>
   label?.replace(/, sheet '(.*?)'(?=$|, | \+ )/g, ' › $1').replace(/, from row (\d+)/g, (_, x) => ` › ${t('fault.at.row', { x })}`);
 
-// The import's doubts have no codes, so they are recognised by their wording. The import report has them in full.
-const DOUBTS = {
-  discount: /^'(?<name>.+?)' looks like '.+' after a discount/,
-  quantity: /^'(?<name>.+?)' (does not rise|rises) with '/,
-  refunded: /^'(?<name>.+?)' seems to be /,
-  missed: /could not be subtracted from any order/,
-  overlap: /the buyer, the amount and the time of an order/,
-  buyer: /^All orders have the same customer|^No customer has a second order/,
-  names: /has no customer ids or email addresses/,
-  percent: /^'(?<name>.+?)' is not subtracted/,
-  meaning: /has entries that may not be sales|may be visits without a/,
-  grouping: /rows share their customer and day/,
-};
-
-/** @type {(text: string) => string} */
-function doubt(text) {
-  const key = Object.keys(DOUBTS).find(each => DOUBTS[each].test(text));
-  return t(`doubt.${key ?? 'other'}`, key && text.match(DOUBTS[key]).groups);
-}
-
 /**
- * @param {{total: string, warnings: string[], rivals: Object[]}} reading
+ * @param {{total: string, doubts: {kind: string, column: ?string}[], rivals: Object[]}} reading
  * @param {(answers: string[]) => void} [choose] Reads the files again with a rival's answers.
  * @returns {HTMLElement} The orders' total, and the totals that other columns would give.
  */
-export function totalCard({ total, warnings, rivals }, choose) {
+export function totalCard({ total, doubts, rivals }, choose) {
   const chooser = ({ formula, answers }) => {
     const label = t('rival.choose') + t('colon') + formula;
     return h('button', { class: 'button', 'aria-label': label, onclick: () => choose(answers) }, t('rival.choose'));
@@ -78,7 +58,7 @@ export function totalCard({ total, warnings, rivals }, choose) {
   return card(
     { title: t('reading.total', { total: totalMoney(total) }), kind: 'reading' },
     h('p', {}, t('reading.total.note')),
-    warnings.map(text => h('p', { class: 'warning' }, icon('alert'), doubt(text))),
+    doubts.map(({ kind, column }) => h('p', { class: 'warning' }, icon('alert'), t(`doubt.${kind}`, { name: column }))),
     rivals.length ? table(columns, rivals, { caption: t('reading.rival'), kind: 'plain' }) : null,
   );
 }

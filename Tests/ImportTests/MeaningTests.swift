@@ -216,6 +216,13 @@ import Testing
                 "'paid' (counts as a sale), 'refunded'"))
     }
 
+    @Test func aWarningHasAKindAndAColumn() throws {
+        let rows = "1,2025-03-14,ann,30.00,21.00\n2,2025-03-15,bo,20.00,14.00\n3,2025-03-16,cy,9.00,9.00\n"
+        let warnings = try read("Order,Date,Customer,Total,Xyzzy\n" + rows, [], [.amount: "Total"]).warnings
+        #expect(warnings.first?.kind == .discount)
+        #expect(warnings.first?.column == "Xyzzy")
+    }
+
     @Test func aRefundedAmountBeatsTheWord() throws {
         let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
         let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows

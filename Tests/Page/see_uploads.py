@@ -296,11 +296,9 @@ def own_upload_notices_on_overview(place: Place) -> None:
         expect(not visit.page.locator(".known").count(), "explored files wait for an upload")
 
 
-def own_upload_doubts_are_known_by_their_wording(_: Place) -> None:
-    """The page translates a doubt only while the import still words it as the page expects."""
-    patterns = (server.PAGE / "source.js").read_text().partition("const DOUBTS = {")[2].partition("};")[0]
-    folders = [server.PAGE.parent / name for name in ("Ingest/Guesser", "Ingest/Import")]
-    sources = "".join(path.read_text() for folder in folders for path in folder.rglob("*.swift"))
-    phrases = re.findall(r"\w+(?:,? \w+)+", patterns)
-    missing = [phrase for phrase in phrases if phrase not in sources]
-    expect(len(phrases) > 7 and not missing, f"the import never says {missing}")
+def own_upload_doubts_have_words(_: Place) -> None:
+    source = (server.PAGE.parent / "Ingest/Tables/Doubt.swift").read_text()
+    kinds = ", ".join(re.findall(r"case (.+)", source)).split(", ")
+    for name in "en.json", "zh-CN.json":
+        missing = [kind for kind in kinds if f'"doubt.{kind}"' not in (server.PAGE / name).read_text()]
+        expect(len(kinds) > 7 and not missing, f"{name} has no words for {missing}")

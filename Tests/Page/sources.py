@@ -14,6 +14,7 @@ COLUMNS = {"Buyer": ["customer"], "Note <i>": [], "Price": ["amount"], "Qty": ["
 READING = {
     "total": "EUR 12345.60 + KWD 30.125",
     "warnings": ["'Net' looks like 'Total' after a discount. If so, pass --amount Net."],
+    "doubts": [{"kind": "discount", "column": "Net"}],
     "rivals": [
         {"formula": "Net", "options": "--amount Net", "total": "EUR 9876.50"},
         {"formula": "Net × Qty", "options": "--amount Net --quantity Qty", "total": None},

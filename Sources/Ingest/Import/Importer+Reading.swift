@@ -38,19 +38,21 @@ extension Importer {
     /// Whether one of the `doubts` is about the amount.
     package var doubtsAmount: Bool { tables.contains { !$0.columns.doubts.isEmpty } }
 
-    /// The warnings that the numbers allow another reading.
-    package var doubts: [String] {
+    /// The messages of the `warnings`.
+    package var doubts: [String] { warnings.map(\.message) }
+
+    package var warnings: [Doubt] {
         let count = finalOrders.orders.count
         let isSuspect = count >= 20 && tables.contains { !$0.table.orderTables.isEmpty } && customers.count == count
         let lent = skippedTables.filter { $0.kind == .customers }.compactMap(\.table.lentColumn).first
         let advice = lent.map { "use --buyer \($0.commandLineWord)" } ?? "add the table of customers"
         let warning = "No customer has a second order. If their id changes with every order, \(advice)."
-        let ofTables: [String] = tables.flatMap(\.columns.doubts) + refundDoubts
-        let all: [String] =
-            ofTables
-            + [overlapWarning, singleCustomerWarning, analyticsWarning].compactMap(\.self)
-            + (isSuspect && (lent == nil || lent != choices.columns[.buyer]) ? [warning] : [])
-        return all + meaningDoubts.map { "\($0.message)." }
+        var all: [Doubt] = tables.flatMap(\.columns.doubts) + refundDoubts
+        if let text = overlapWarning { all.append(Doubt(.overlap, text)) }
+        if let text = singleCustomerWarning { all.append(Doubt(.buyer, text)) }
+        if let text = analyticsWarning { all.append(Doubt(.names, text)) }
+        if isSuspect && (lent == nil || lent != choices.columns[.buyer]) { all.append(Doubt(.buyer, warning)) }
+        return all + meaningDoubts
     }
 
     private var analyticsWarning: String? {

@@ -45,7 +45,7 @@ extension Importer {
         }
     }
 
-    var refundDoubts: [String] {
+    var refundDoubts: [Doubt] {
         let advice =
             environment.earlierOrders == nil
             ? "If their orders are in an earlier export, import that export together with this table."
@@ -54,7 +54,10 @@ extension Importer {
             "\(missedRefunds(in: $0).counted("refund")) in \(tables[$0].table.name) could not be subtracted from any order. "
                 + advice
         }
-        return missed + refundLists.compactMap { list in misfit(of: list).map { "\(list.parsed.table.name): \($0)." } }
+        let misfits: [String] = refundLists.compactMap { list in
+            misfit(of: list).map { "\(list.parsed.table.name): \($0)." }
+        }
+        return missed.map { Doubt(.missed, $0) } + misfits.map { Doubt(.other, $0) }
     }
 
     /// Throws if it is not clear what a table of refunds takes off the orders.

@@ -128,7 +128,7 @@ package final class Importer {
     /// What the rows of each of the `tables` were taken to mean.
     package private(set) var meanings: [TableMeaning] = []
     /// The doubts about that meaning. A person is asked, and a script is warned.
-    package private(set) var meaningDoubts: [Refusal] = []
+    package private(set) var meaningDoubts: [Doubt] = []
     let zone: ZoneTable?
     let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()

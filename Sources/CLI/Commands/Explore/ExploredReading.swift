@@ -3,6 +3,7 @@
 import Cockpit
 import Import
 import Reporting
+import Tables
 
 /// A copy of the results, so that the importer's memory can be freed.
 struct ExploredReading: FileReading {
@@ -10,7 +11,7 @@ struct ExploredReading: FileReading {
     private let order: WorkedOrder?
     private let total: String
     private let rivals: [RivalTotal]
-    private let doubts: [String]
+    private let doubts: [Doubt]
     private let doubtsAmount: Bool
 
     /// Returns nil if the files have no table of orders.
@@ -18,13 +19,17 @@ struct ExploredReading: FileReading {
         tables = importer.columnRoles
         if tables.isEmpty { return nil }
         order = importer.workedOrder
-        (total, rivals, doubts) = (importer.total, importer.rivals, importer.doubts)
+        (total, rivals, doubts) = (importer.total, importer.rivals, importer.warnings)
         doubtsAmount = importer.doubtsAmount
     }
 
     func write(to json: JSONWriter) {
         json.string("total", total)
-        json.strings("warnings", doubts)
+        json.strings("warnings", doubts.map(\.message))
+        json.objects("doubts", doubts) {
+            json.string("kind", $0.kind.rawValue)
+            json.string("column", $0.column)
+        }
         json.bool("doubts_amount", doubtsAmount)
         json.objects("rivals", rivals) {
             json.string("formula", $0.formula)

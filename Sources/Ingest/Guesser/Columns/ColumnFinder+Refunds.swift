@@ -104,8 +104,10 @@ extension ColumnFinder {
                 && table.sample.count(where: { isNonzeroNumber($0[column]) }) * 2 >= table.sample.count
         }
         columns.doubts += statistics.map {
-            "'\(names[$0].text)' is not subtracted. If it gives the refunds of these orders, add a column "
-                + "'Refunded amount'. Otherwise pass --refunded none."
+            Doubt(
+                .percent, column: names[$0].text,
+                "'\(names[$0].text)' is not subtracted. If it gives the refunds of these orders, add a column "
+                    + "'Refunded amount'. Otherwise pass --refunded none.")
         }
         guard let column = rates.first(where: { !statistics.contains($0) }) else { return }
         throw Refusal(
@@ -125,7 +127,9 @@ extension ColumnFinder {
         let reason = "already deducted from '\(names[amount].text)'"
         if isSpecified(.refunded) {
             return columns.doubts.append(
-                "'\(names[refunded].text)' seems to be \(reason). If so, pass --refunded none.")
+                Doubt(
+                    .refunded, column: names[refunded].text,
+                    "'\(names[refunded].text)' seems to be \(reason). If so, pass --refunded none."))
         }
         columns.reasons[refunded] = "it is \(reason)"
         if columns.amount == .column(amount),

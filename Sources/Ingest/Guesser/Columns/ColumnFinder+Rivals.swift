@@ -12,7 +12,7 @@ extension ColumnFinder {
                 && table.parsed.pairs($0, amount).contains { $0 != $1 }
         }.map { .column($0) }
         defer { columns.rivalAmounts = rivals }
-        var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
+        var (reasons, readings, isStrong) = ([Doubt](), [Columns.Amount](), false)
         let factor = chosen.quantity
         if factor != nil {
             rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map { .init($0, times: factor) }
@@ -29,13 +29,16 @@ extension ColumnFinder {
             guard let evidence = [direct, ofLine].compactMap(\.self).max() else { continue }
             readings +=
                 factor == nil ? self.readings(of: other) : [.init(other, times: evidence == direct ? factor : nil)]
-            reasons.append("'\(names[other].text)' looks like '\(names[amount].text)' after a discount")
+            let name = names[other].text
+            reasons.append(
+                Doubt(.discount, column: name, "'\(name)' looks like '\(names[amount].text)' after a discount"))
             isStrong = isStrong || evidence == .strong
         }
         if readings.isEmpty, factor == nil, columns.discounts.isEmpty, let discount = discount(calculatedFrom: amount) {
             readings.append(.parts(plus: [amount], minus: [discount]))
-            reasons.append(
-                "'\(names[discount].text)' is calculated from '\(names[amount].text)', so it is not deducted yet")
+            let reason =
+                "'\(names[discount].text)' is calculated from '\(names[amount].text)', so it is not deducted yet"
+            reasons.append(Doubt(.other, reason))
             isStrong = true
         }
         let mayLackQuantity = factor == nil && quantity == nil && !names[amount].hasAny([.total, .paid])
@@ -43,18 +46,20 @@ extension ColumnFinder {
         if factor == nil, !choices.isDeclaredAbsent(.quantity), let quantity = columns.quantity ?? count,
             let evidence = unitPriceEvidence(amount, quantity, in: rows)
         {
-            reasons.append(
-                "'\(names[amount].text)' does not rise with '\(names[quantity].text)', so it may be a unit price")
+            let reason =
+                "'\(names[amount].text)' does not rise with '\(names[quantity].text)', so it may be a unit price"
+            reasons.append(Doubt(.quantity, column: names[amount].text, reason))
             readings.append(.product(price: amount, quantity: quantity))
             isStrong = isStrong || evidence == .strong && count == nil
         } else if let count {
             rivals.append(.product(price: amount, quantity: count))
         }
-        if readings.isEmpty { return }
+        guard let first = reasons.first else { return }
         rivals = readings + rivals.filter { !readings.contains($0) }
-        let reason = reasons.joined(separator: ", and ")
+        let reason = reasons.map(\.message).joined(separator: ", and ")
         if isStrong && userColumn(for: .amount) == nil { throw refusal(reason, readings + [chosen]) }
-        columns.doubts.append("\(reason). If so, pass \(Question.amount(in: table, among: readings).advice).")
+        let advice = Question.amount(in: table, among: readings).advice
+        columns.doubts.append(Doubt(first.kind, column: first.column, "\(reason). If so, pass \(advice)."))
     }
 
     private func isUnpaidRest(_ column: Int) -> Bool {
@@ -73,7 +78,7 @@ extension ColumnFinder {
             "'\(names[price].text)' rises with '\(names[quantity].text)', so it may be the total of its row. If so, pass --quantity none"
         let dividesEvenly = pairs.filter { $0.0 > 1 }.nearlyAll { ($1 * 100).rounded().remainder(dividingBy: $0) == 0 }
         guard dividesEvenly, pairs.count >= 30, !names[price].has(.unit), !isSpecified(.quantity), !isSpecified(.amount)
-        else { return columns.doubts.append("\(doubt).") }
+        else { return columns.doubts.append(Doubt(.quantity, column: names[price].text, "\(doubt).")) }
         throw Refusal(
             "\(table.name): \(doubt). Otherwise, pass --quantity \(quoted(quantity))",
             asking: [.column(.quantity, in: table, among: [quantity])])
@@ -100,8 +105,10 @@ extension ColumnFinder {
             else { continue }
             let options = Question.amount(in: table, among: [Columns.Amount(other, times: factor)]).advice
             columns.doubts.append(
-                "'\(names[other].text)' looks like '\(names[price].text)' after a discount, but is not read because many rows lack it. "
-                    + "If customers paid it, copy the full price into those rows and pass \(options).")
+                Doubt(
+                    .discount, column: names[other].text,
+                    "'\(names[other].text)' looks like '\(names[price].text)' after a discount, but is not read because many rows lack it. "
+                        + "If customers paid it, copy the full price into those rows and pass \(options)."))
         }
     }
 

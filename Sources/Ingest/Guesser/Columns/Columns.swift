@@ -98,7 +98,7 @@ package struct Columns {
     /// Other readings of the amount that the numbers allow.
     package var rivalAmounts: [Amount] = []
     /// Warnings that the numbers speak against a column that an option names.
-    package var doubts: [String] = []
+    package var doubts: [Doubt] = []
     /// The total column, if the amount column holds the amount paid. The total is negative on credit notes.
     package var creditNoteTotal: Int?
     /// The amount refunded so far.

@@ -18,8 +18,8 @@ extension Importer {
     private static let minDoubtedOrders = 5
 
     /// Throws if entries that are no sales have been counted. Returns the doubts that need not stop a script.
-    func checkMeanings() throws(Refusal) -> [Refusal] {
-        var doubts: [Refusal?] = []
+    func checkMeanings() throws(Refusal) -> [Doubt] {
+        var doubts: [Doubt?] = []
         let byTable = Dictionary(grouping: reportedOrders.orders) { Int(ledger.orders[Int($0.ledgerIndex)].table) }
         for (index, parsed) in tables.enumerated() {
             refuseCredits(parsed)
@@ -34,8 +34,7 @@ extension Importer {
         return doubts.compactMap(\.self)
     }
 
-    private func checkKinds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) -> Refusal?
-    {
+    private func checkKinds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) -> Doubt? {
         guard parsed.table.givesKindOfEntry(column.index), column.index != parsed.columns.salesOptionColumn else {
             return nil
         }
@@ -66,7 +65,7 @@ extension Importer {
                 + "each of the following is a sale, a refund or nothing, as in \(advice)",
             asking: open.map { meaning.question(about: $0, in: column) })
         if stops { refusals.add(doubt) }
-        return doubt
+        return Doubt(.meaning, "\(doubt.message).", asking: doubt.questions)
     }
 
     /// Asks about an unread column such as `Returned`, if it calls orders refunded and no other column has refunds.
@@ -100,7 +99,7 @@ extension Importer {
         }
     }
 
-    private func checkZeros(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Refusal? {
+    private func checkZeros(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Doubt? {
         let (table, amount) = (parsed.table, parsed.columns.amount)
         let zeros = orders.count { $0.amount == 0 }
         let factors = [amount.columns[0], amount.quantity].compactMap(\.self)
@@ -111,13 +110,14 @@ extension Importer {
         else { return nil }
         let name = table.uniqueName(of: column)
         let question = Question.meaning(of: "0", in: name, table: table.name, among: [.nothing, .sale])
-        return Refusal(
+        return Doubt(
+            .meaning,
             "\(table.name): \(zeros) of \(orders.count) orders have 0 in '\(name)', and may be visits without a "
-                + "purchase. Choose with \(question.advice)",
+                + "purchase. Choose with \(question.advice).",
             asking: [question])
     }
 
-    private func checkDays(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Refusal? {
+    private func checkDays(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Doubt? {
         guard parsed.columns.orderKey == nil, !choices.isDeclaredAbsent(.order) else { return nil }
         var visits: [String: Int] = [:]
         for order in orders {
@@ -126,9 +126,10 @@ extension Importer {
         }
         let shared = orders.count - visits.values.count { $0 == 1 }
         guard shared * 2 > orders.count else { return nil }
-        return Refusal(
+        return Doubt(
+            .grouping,
             "\(parsed.table.name): \(shared) of \(orders.count) rows share their customer and day with another row. If "
-                + "they are items of one order, pass --order \(ImportChoices.customerDay). Otherwise pass --order none",
+                + "they are items of one order, pass --order \(ImportChoices.customerDay). Otherwise pass --order none.",
             asking: [.grouping(in: parsed.table.name)])
     }
 }
