@@ -223,6 +223,45 @@ import Testing
         #expect(warnings.first?.column == "Xyzzy")
     }
 
+    @Test func aListOfCustomersWithTotalsIsDoubted() throws {
+        let text = "Customer ID,Created,Total\n" + (1...5).map { "K\($0),2025-0\($0)-14,80.00\n" }.joined()
+        #expect(try read(text).warnings.map(\.kind) == [.customers])
+        #expect(try read(text.replacing("K5", with: "K1")).doubts.isEmpty)
+        var choices = ImportChoices()
+        try choices.addTableRoles("orders.csv=orders")
+        #expect(try Importer.read([MemoryFile(text)], choices, currency: "EUR").doubts.isEmpty)
+    }
+
+    @Test func aRowCounterHidesNoItems() throws {
+        let rows = (2...7).map { "\($0),P\($0),C\($0 / 2),\($0).00,2025-03-2\($0 / 2)\n" }.joined()
+        let text = "ID,Product,Customer,Amount,Date\n" + rows
+        #expect(try read(text).warnings.last?.questions.first?.advice == "--order 'customer-day' or --order 'ID'")
+        #expect(try read(text, [], [.order: "ID"]).doubts.isEmpty)
+    }
+
+    @Test func noGroupingIsOfferedThatWouldDropAnotherTablesNumbers() throws {
+        let rows = (2...7).map { "P\($0),C\($0 / 2),\($0).00,2025-03-2\($0 / 2)\n" }.joined()
+        let importer = try Importer.read(tables: [
+            "till": "Product,Customer,Amount,Date\n" + rows,
+            "web": "Order,Date,Customer,Total\n1,2025-03-14,ann,30.00\n",
+        ])
+        #expect(importer.warnings.last?.questions.isEmpty == true)
+    }
+
+    @Test(arguments: [("None", "Full"), ("kept", "money back")])
+    func refundsInUnknownWordsAreDoubted(no: String, yes: String) throws {
+        let rows = "1,2025-03-14,ann,30.00,\(no)\n2,2025-03-15,bo,9.00,\(yes)\n3,2025-03-16,cy,7.00,\(no)\n"
+        let (text, answer) = ("Order,Date,Customer,Total,Refund\n" + rows, "Refund=\(yes)=refunded")
+        #expect(try read(text).doubts.last?.contains(answer) == true)
+        #expect(try read(text, [answer]).doubts.isEmpty)
+    }
+
+    @Test func aTotalOfCreditsIsNotPassedOverInSilence() throws {
+        let text = "Date,Customer,Value,Gross Total\n2025-03-14,ann,25.00,30.00 Cr\n2025-03-15,bo,5.00,6.00 Cr\n"
+        #expect(try read(text).doubts.last?.contains("--amount 'Gross Total'") == true)
+        #expect(try orders(text, ["Gross Total=Cr=sale"], [.amount: "Gross Total"]) == ["ann 30.00", "bo 6.00"])
+    }
+
     @Test func aRefundedAmountBeatsTheWord() throws {
         let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
         let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows

@@ -31,7 +31,9 @@ struct ImportInterview {
 
     /// Returns the options of one correction, or none once the user has confirmed. Returns nil at end of input.
     func confirm(_ importer: Importer) -> [String: String]? {
-        if let doubt = importer.meaningDoubts.first, let question = doubt.questions.first {
+        if let doubt = importer.meaningDoubts.first(where: { !$0.questions.isEmpty }),
+            let question = doubt.questions.first
+        {
             terminal.show("\(doubt.message)\n")
             return ask(question)
         }

@@ -4,10 +4,12 @@ import Model
 import Tables
 
 extension Question {
-    package static func grouping(in table: String) -> Question {
+    /// `rowID` is the column that gives each row its id, which it keeps if it is an order.
+    package static func grouping(in table: String, rowID: String? = nil) -> Question {
         var question = values(
             "order", "What is one order in \(table)?",
             [(ImportChoices.customerDay, "a customer's rows of one day"), ("none", "each row")])
+        if let rowID { question.choices[1].options["order"] = rowID }
         (question.table, question.facts) = (table, ["kind": "grouping"])
         return question
     }
@@ -16,6 +18,8 @@ extension Question {
 extension Importer {
     /// Fewer orders may be alike by chance.
     private static let minDoubtedOrders = 5
+    /// Within a shorter time, it is not unusual that nobody buys twice.
+    private static let minSpanOfCustomerList = 90 * CivilTime.millisecondsPerDay
 
     /// Throws if entries that are no sales have been counted. Returns the doubts that need not stop a script.
     func checkMeanings() throws(Refusal) -> [Doubt] {
@@ -23,12 +27,13 @@ extension Importer {
         let byTable = Dictionary(grouping: reportedOrders.orders) { Int(ledger.orders[Int($0.ledgerIndex)].table) }
         for (index, parsed) in tables.enumerated() {
             refuseCredits(parsed)
+            doubts.append(checkMarkedTotal(parsed))
             for column in meanings[index].columns {
                 doubts.append(checkKinds(in: column, meanings[index], parsed))
-                refuseCountedRefunds(in: column, meanings[index], parsed)
+                doubts.append(checkRefunds(in: column, meanings[index], parsed))
             }
             guard let orders = byTable[index], orders.count >= Self.minDoubtedOrders else { continue }
-            doubts.append(checkZeros(orders, parsed) ?? checkDays(orders, parsed))
+            doubts.append(checkZeros(orders, parsed) ?? checkDays(orders, parsed) ?? checkCustomers(orders, parsed))
         }
         try refusals.throwIfAny()
         return doubts.compactMap(\.self)
@@ -68,23 +73,57 @@ extension Importer {
         return Doubt(.meaning, "\(doubt.message).", asking: doubt.questions)
     }
 
-    /// Asks about an unread column such as `Returned`, if it calls orders refunded and no other column has refunds.
-    private func refuseCountedRefunds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) {
+    /// Asks about an unread column such as `Returned`, if no other column has refunds. It stops a script only if it
+    /// plainly calls orders refunded.
+    private func checkRefunds(in column: TableMeaning.Column, _ meaning: TableMeaning, _ parsed: ParsedTable) -> Doubt?
+    {
         let roles = parsed.columns
         guard parsed.table.columns[column.index].isPlainRefund, !roles.statuses.contains(column.index),
             !parsed.reportsRefunds, roles.isReturned ?? roles.remaining == nil, !choices.isDeclaredAbsent(.refunded),
             !tables.contains(where: { $0.table.listsRefunds })
-        else { return }
+        else { return nil }
         let stated = StatedMeanings(parsed.table, choices)
+        var unknown: [Question] = []
         for value in column.values where value.meaning == .sale && stated.of(value.text, in: column.index) == nil {
-            guard [.returned, .refund].contains(StatusWords.meaning(value.text)) else { continue }
+            let status = StatusWords.meaning(value.text)
             let question = Question.meaning(
                 of: value.text, in: column.name, table: meaning.name, among: [.refunded, .refund, .sale])
-            refusals.add(
-                Refusal(
-                    "\(meaning.name): '\(value.text)' in '\(column.name)' (\(value.figures)) would count in full: "
-                        + "choose with \(question.advice)", asking: [question]))
+            if status == .returned || status == .refund {
+                refusals.add(
+                    Refusal(
+                        "\(meaning.name): '\(value.text)' in '\(column.name)' (\(value.figures)) would count in full: "
+                            + "choose with \(question.advice)", asking: [question]))
+            } else if !value.text.isEmpty, !StatusWords.isPlaceholder(value.text),
+                ColumnProfile.yesOrNo(value.text) != false
+            {
+                unknown.append(question)
+            }
         }
+        guard let rarest = unknown.last,
+            !column.values.contains(where: { $0.meaning == .refunded || $0.meaning == .refund })
+        else { return nil }
+        return Doubt(
+            .unread, column: column.name,
+            "\(meaning.name): '\(column.name)' may mark refunds, but is not read. Say what its values mean, as in "
+                + "\(rarest.advice). To ignore it, pass --refunded none.", asking: unknown)
+    }
+
+    /// Asks about a total that was passed over because of its ledger marks, as when every cell is marked `Cr`.
+    private func checkMarkedTotal(_ parsed: ParsedTable) -> Doubt? {
+        let table = parsed.table
+        let marked = table.columns.indices.first { column in
+            let mark: String = table.profiles[column].example.lowercased().filter(\.isLetter)
+            return table.columns[column].has(.total) && ["dr", "cr"].contains(mark)
+        }
+        guard choices.columns[.amount] == nil, let marked, case .column(let amount) = parsed.columns.amount,
+            amount != marked
+        else { return nil }
+        let (name, question) = (
+            table.columns[marked].text, Question.column(.amount, in: table, among: [marked, amount])
+        )
+        return Doubt(
+            .unread, column: name, "\(table.name): '\(name)' may be the amount. Choose with \(question.advice).",
+            asking: [question])
     }
 
     /// Credits are the sales in the account of the revenue, but the credit notes in that of a customer.
@@ -118,7 +157,8 @@ extension Importer {
     }
 
     private func checkDays(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Doubt? {
-        guard parsed.columns.orderKey == nil, !choices.isDeclaredAbsent(.order) else { return nil }
+        let rowID = parsed.columns.orderKey.map { parsed.table.columns[$0].text }
+        guard lacksOrderNumbers(parsed), rowID == nil || parsed.columns.product != nil else { return nil }
         var visits: [String: Int] = [:]
         for order in orders {
             let entry = ledger.orders[Int(order.ledgerIndex)]
@@ -126,10 +166,41 @@ extension Importer {
         }
         let shared = orders.count - visits.values.count { $0 == 1 }
         guard shared * 2 > orders.count else { return nil }
-        return Doubt(
-            .grouping,
+        let reason =
             "\(parsed.table.name): \(shared) of \(orders.count) rows share their customer and day with another row. If "
-                + "they are items of one order, pass --order \(ImportChoices.customerDay). Otherwise pass --order none.",
-            asking: [.grouping(in: parsed.table.name)])
+            + "they are items of one order"
+        let option = "--order \(ImportChoices.customerDay)"
+        // The option applies to all tables, so it would take the numbers from the others.
+        if tables.contains(where: { $0.columns.orderKey != nil && !lacksOrderNumbers($0) }) {
+            return Doubt(.grouping, "\(reason), import this table by itself with \(option).")
+        }
+        return Doubt(
+            .grouping, "\(reason), pass \(option). Otherwise pass --order \(rowID?.commandLineWord ?? "none").",
+            asking: [.grouping(in: parsed.table.name, rowID: rowID)])
+    }
+
+    /// A list of customers with a date and a total has the same columns as a list of orders.
+    private func checkCustomers(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Doubt? {
+        let table = parsed.table
+        guard lacksOrderNumbers(parsed), parsed.columns.product == nil, choices.role(of: table) == nil else {
+            return nil
+        }
+        let (people, times) = (Set(orders.map { ledger.orders[Int($0.ledgerIndex)].customer }), orders.map(\.time))
+        guard people.count == orders.count, let first = times.min(), let last = times.max(),
+            last - first > Self.minSpanOfCustomerList
+        else { return nil }
+        let question = choices.question(about: table.ownName, labelled: table.name, among: [.ignored, .orders])
+        return Doubt(
+            .customers,
+            "\(table.name): nobody has a second row, so it may list customers with their totals, and not orders. "
+                + "Choose with \(question.advice).", asking: [question])
+    }
+
+    /// Returns whether each row is an order only for lack of an order number. A bare `ID` may just count the rows.
+    private func lacksOrderNumbers(_ parsed: ParsedTable) -> Bool {
+        guard let key = parsed.columns.orderKey else { return !choices.isDeclaredAbsent(.order) }
+        let table = parsed.table
+        return choices.columns[.order] == nil && !table.hasKnownLayout && table.profiles[key].isMostlyFilled
+            && table.profiles[key].repeated == 0 && !table.columns[key].hasAny([.order, .invoice, .transaction])
     }
 }
