@@ -262,6 +262,26 @@ import Testing
         #expect(try orders(text, ["Gross Total=Cr=sale"], [.amount: "Gross Total"]) == ["ann 30.00", "bo 6.00"])
     }
 
+    @Test func mostlyUnknownStatusesMayAllBeSales() throws {
+        let text = """
+            Order,Date,Customer,Total,Xyzzy,Status
+            1,2025-03-14,ann,30.00,21.00,Plugh
+            2,2025-03-15,bo,20.00,14.00,Plugh
+            3,2025-03-16,cy,9.00,9.00,unpaid
+            """
+        let refusal = #expect(throws: Refusal.self) { try read(text) }
+        #expect(refusal?.questions.map(\.option) == ["no-sales"])
+        let events = try ImportResults.events(text) { $0.nonSaleStatuses = [Question.emptyList] }
+        #expect(ImportResults.orders(events) == ["ann 30.00", "bo 20.00"])
+    }
+
+    @Test func visitsWithEmptyAmountsCanBeLeftOut() throws {
+        let text = "Order,Date,Customer,Total\n1,2025-03-14,ann,5.00\n2,2025-03-15,bo,\n3,2025-03-16,cy,\n"
+        let refusal = #expect(throws: Refusal.self) { try read(text, [], [.amount: "Total"]) }
+        #expect(refusal?.questions.map(\.advice) == ["--meaning 'Total==nothing'"])
+        #expect(try read(text, ["Total==nothing"]).total == "EUR 5.00")
+    }
+
     @Test func aRefundedAmountBeatsTheWord() throws {
         let rows = "1,2025-03-14,ann,30.00,not refunded,0.00\n2,2025-03-15,bo,9.00,refunded,4.00\n"
         let text = "Order,Date,Customer,Total,Refunded,Refund amount\n" + rows

@@ -23,11 +23,20 @@ extension Importer {
                     asking: [.column(parsed.columns.times.contains(cell.column) ? .time : .amount, in: parsed.table)])
             }
             if let share = describeMajority(leftOutAs: [.noAmount, .noTime], index, atLeast: 2) {
+                var advice =
+                    "Fill in the missing values, or choose other columns with --amount COLUMN and --time COLUMN"
+                var questions: [Question] = [.column(.amount, in: parsed.table), .column(.time, in: parsed.table)]
+                if case .column(let amount) = parsed.columns.amount,
+                    describeMajority(leftOutAs: [.noAmount], index, atLeast: 2) != nil
+                {
+                    let empty = Question.meaning(
+                        of: "", in: parsed.table.uniqueName(of: amount), table: name, among: [.nothing])
+                    advice += ". If these rows are visits without a purchase, pass \(empty.advice)"
+                    if choices.columns[.amount] != nil { questions = [empty] }
+                }
                 throw Refusal(
-                    FileProblem(.columns, name),
-                    "\(name): \(share). \(describeChosenColumns(parsed)). Fill in the missing values, or choose other "
-                        + "columns with --amount COLUMN and --time COLUMN",
-                    asking: [.column(.amount, in: parsed.table), .column(.time, in: parsed.table)])
+                    FileProblem(.columns, name), "\(name): \(share). \(describeChosenColumns(parsed)). \(advice)",
+                    asking: questions)
             }
         }
     }

@@ -168,9 +168,12 @@ extension ColumnFinder {
         if columns.discounts.isEmpty && discounts.contains(where: { equals(other, amount, less: $0) }) {
             return .strong
         }
-        // The unpaid rest has no gap either, but only in the orders that are not paid at all.
+        // The unpaid rest has no gap either, but only in the orders that are not paid at all. A status
+        // column that is being asked about is not among the roles yet.
+        let statuses =
+            refusals.isEmpty ? columns.statuses : names.indices.filter { names[$0].has(.status) } + columns.statuses
         let isRest = equal.allSatisfy { row in
-            columns.statuses.contains { [.open, .gone].contains(StatusWords.meaning(table.sample[row][$0])) }
+            statuses.contains { [.open, .gone].contains(StatusWords.meaning(table.sample[row][$0])) }
         }
         let isClear = equal.count * 50 >= filled.count && !isRest || name.has(.discount)
         // A column that is seldom more than half of the amount is a part of it, such as a deposit or a unit price.

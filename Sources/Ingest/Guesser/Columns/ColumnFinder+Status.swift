@@ -100,7 +100,8 @@ extension ColumnFinder {
                     continue
                 }
                 let hasEntries = values.keys.contains { StatusWords.meaning($0) != StatusWords.meaningOfEntry($0) }
-                guard hasEntries || stated.columns.contains(column) else {
+                let isAnswered = stated.columns.contains(column) || choices.nonSaleStatuses.contains(Question.emptyList)
+                guard hasEntries || isAnswered else {
                     throw ColumnFinder.unknownStatus(table, column, profiles[column].valueCounts.keys.sorted(), stated)
                 }
                 // The reader asks about the values that remain unknown.
