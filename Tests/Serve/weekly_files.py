@@ -153,6 +153,14 @@ def test_remembered_answers_settle_only_what_the_next_file_leaves_open(shop: Sho
     expect_words(shop.rfmd(f"import {shop.folder}/week.csv --answer output=x", 64), "is not NAME=VALUE")
 
 
+def test_a_remembered_answer_beats_a_word_that_rfmd_has_learnt_since(shop: Shop) -> None:
+    """0.5.0 asked about this type, and remembered these answers."""
+    shop.start()
+    rows = "Invoice,2025-03-14,1,ann,30.00\nSales Receipt,2025-03-15,2,bo,20.00\nInvoice,2025-03-16,3,cy,7.00\n"
+    answers = "'--answer=no-sales=Sales Receipt' '--answer=statuses=Sales Receipt'"
+    expect(run(shop, "Type,Date,Num,Customer,Amount\n" + rows, answers)["orders"], 2)
+
+
 def test_a_file_given_to_serve_is_listed_as_an_upload_with_its_doubt(shop: Shop) -> None:
     rows = [f"{100 + n},{n % 5 + 1},2025-03-{13 + n},{10 + n}.00,{n % 3 * 2}.00\n" for n in range(12)]
     net = [f"{200 + n},{n % 5 + 1},2025-03-{13 + n},0.00,{20 + n}.00\n" for n in range(6)]

@@ -89,6 +89,15 @@ struct ImportAnswers {
         return !released.isEmpty
     }
 
+    /// Applies a held-back `no-sales` if one of its values has counted. A file raises no question about a word that
+    /// rfmd has learnt since the answer was given. Returns false if nothing changes.
+    mutating func release(contradictedBy meanings: [TableMeaning]) -> Bool {
+        let excluded = values["no-sales", default: ""].split(separator: ",").map(String.init)
+        let statuses = meanings.flatMap(\.columns).filter(\.isStatus).flatMap(\.values)
+        guard statuses.contains(where: { $0.meaning == .sale && excluded.contains($0.text) }) else { return false }
+        return heldBack.remove("no-sales") != nil
+    }
+
     mutating func add(_ options: [String: String]) {
         for (name, value) in options { values[name] = Self.merge(values[name], value, of: name) }
     }

@@ -118,6 +118,7 @@ struct ImportedFiles {
                 throw Refused(refusal: error, layout: layout, mapping: suggestion)
             }
             if try recall() { continue }
+            if answers.release(contradictedBy: importer.meanings) { continue }
             if confirms, !mapping.layouts.contains(layout?.description ?? "") {
                 guard let correction = interview?.confirm(importer) else {
                     throw Refused(refusal: Refusal("the meaning of the rows was not confirmed"), layout: layout)
