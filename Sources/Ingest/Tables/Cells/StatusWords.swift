@@ -74,12 +74,7 @@ package enum StatusWords {
 
     /// Returns whether a kind of entry cannot be a further sale in a table that lists the sales themselves.
     package static func isBookkeeping(_ text: String) -> Bool {
-        isEntry(
-            text,
-            among: [
-                "journal", "journal entry", "contra", "sales order", "purchase order", "umbuchung", "asiento", "销售订单",
-                "付款单",
-            ])
+        isEntry(text, among: ["journal", "journal entry", "contra", "sales order", "purchase order"])
     }
 
     /// A Chinese term may end a longer one. Any other must be the whole text, because a `Sales receipt` is a sale.
