@@ -230,6 +230,9 @@ import Testing
         var choices = ImportChoices()
         try choices.addTableRoles("orders.csv=orders")
         #expect(try Importer.read([MemoryFile(text)], choices, currency: "EUR").doubts.isEmpty)
+        try choices.addTableRoles("orders.csv=none")
+        let refusal = #expect(throws: Refusal.self) { try Importer.read([MemoryFile(text)], choices, currency: "EUR") }
+        #expect(refusal?.message.hasPrefix("every file is left out") == true)
     }
 
     @Test func aRowCounterHidesNoItems() throws {

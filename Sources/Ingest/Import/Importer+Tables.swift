@@ -37,6 +37,9 @@ extension Importer {
             unreadParts += found.unread
         }
         environment.noteHeaders(byFile.joined().map { $0.columns.map(\.text) })
+        if !files.isEmpty, files.allSatisfy({ choices.tableRoles[$0.shortName.lowercased()] == .ignored }) {
+            throw Refusal(FileProblem(.empty), "every file is left out by --table. Import the shop's orders instead")
+        }
         if let file = files.first, byFile.joined().isEmpty { throw missingHeader(in: file, isAlone: true) }
         let sources: [TableFile] = byFile.joined().map(\.file)
         for source in sources {
