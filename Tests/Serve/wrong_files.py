@@ -451,7 +451,7 @@ def expire(shop: Shop, days: int, **settings: object) -> None:
     till.go_to(START)
     till.send(till.export(first_fit.HISTORY, START, announces=False))
     till.go_to(START + days * DAY - HOUR)
-    expect_words(shop.rfmd("undo", status=64), "The latest import is week.csv", "stay withdrawn")
+    expect_words(shop.rfmd("undo", status=64), "The latest import is week.csv", "stay withdrawn", "its results")
     till.go_to(START + days * DAY + HOUR)
     expect_words(shop.rfmd("undo --yes", status=1), ABSENT)
     shop.wait_for("the deletion", lambda: not copy.exists())

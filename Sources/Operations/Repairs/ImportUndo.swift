@@ -20,7 +20,8 @@ package struct ImportUndo {
     private let point: UndoPoint
 
     package static let whatStays =
-        "Messages that were sent cannot be taken back, and withdrawn actions stay withdrawn. "
+        "Messages that were sent cannot be taken back. Actions that the import withdrew stay withdrawn, such as a "
+        + "win-back that a false order has cancelled. Whoever entered a campaign stays in its results. "
         + "Live orders, erasures and all opt-outs stay."
     /// How long an import waits for a daemon that is catching up, as it is just after a restore.
     private static let catchUpMilliseconds: Int64 = 120_000
