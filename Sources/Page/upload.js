@@ -65,7 +65,7 @@ async function transfer(id, files, limits) {
     for (const [index, file] of files.entries())
       for (let offset = 0; offset < file.size; offset += size)
         await sendPiece(id, { file: index, offset }, await file.slice(offset, offset + size).arrayBuffer());
-    await ask(`uploads/${id}/read`, {}, undefined, 'POST');
+    await ask(`uploads/${id}/read`, { conflicts: 'ask' }, undefined, 'POST');
   } catch (error) {
     // The server refuses the next piece of a cancelled upload, which is no failure.
     if (!ownUploads.delete(id)) return;
@@ -175,7 +175,7 @@ function outcome(upload) {
 /** @type {(upload: Upload) => Array} The parts of the view for an upload that has not ended. */
 function openParts(upload) {
   const { id, state, result, answers } = upload,
-    read = all => act(() => ask(`uploads/${id}/read`, {}, { answers: all })),
+    read = all => act(() => ask(`uploads/${id}/read`, { conflicts: 'ask' }, { answers: all })),
     answer = more => read([...answers, ...more]),
     given = answersCard(upload, () => read([])),
     buttons = (...all) => h('div', { class: 'buttons' }, all);

@@ -1,4 +1,4 @@
-"""Imports files that disagree with earlier ones. An upload asks, a script is warned, and each answer has its totals."""
+"""Imports files that disagree with earlier ones. The page asks, a script is warned, and each answer has its totals."""
 
 from imports import await_intake, expire
 from served_shop import Shop, expect, expect_words
@@ -15,11 +15,15 @@ def conflicts(result: dict) -> list[str]:
 
 def answer(mei: Uploader, table: str, kind: str, choice: str, *given: str) -> None:
     upload = mei.read(mei.store({"week.csv": table}), list(given))
+    expect((upload["state"], conflicts(upload["result"])[0]), ("ready", kind))
+    upload = mei.wait(mei.call("POST", f"/{upload['id']}/read?conflicts=ask", {"answers": given}))
     expect(upload["state"], "asking")
     (question,) = upload["result"]["questions"]
     expect((question["option"], question["kind"]), ("earlier", kind))
     (answers,) = [each["answers"] for each in question["choices"] if each["name"] == choice]
-    assert "earlier" not in str(mei.send(mei.read(upload, [*given, *answers]))["result"]["remember"])
+    upload = mei.read(upload, [*given, *answers])
+    expect(conflicts(upload["result"]), [])
+    assert "earlier" not in str(mei.send(upload)["result"]["remember"])
 
 
 def expect_known(shop: Shop, table: str, options: str = "") -> None:

@@ -220,7 +220,7 @@ extension Route {
         Route(.post, "/v1/uploads/{id}/bytes", parameters: ["file", "offset"], role: .manager) {
             call throws(Problem) in try call.uploads().write()
         },
-        Route(.post, "/v1/uploads/{id}/read", parameters: [], role: .manager) {
+        Route(.post, "/v1/uploads/{id}/read", parameters: ["conflicts"], role: .manager) {
             call throws(Problem) in try call.uploads().read()
         },
         Route(.post, "/v1/uploads/{id}/confirm", parameters: ["reading"], role: .manager) {

@@ -80,6 +80,10 @@ struct UploadHandlers {
     }
 
     func read() throws(Problem) -> HTTPResponse {
+        let conflicts = call.request.parameters["conflicts"] ?? "warn"
+        guard ["ask", "warn"].contains(conflicts) else {
+            throw .invalidParameter("conflicts", conflicts, "expected ask or warn")
+        }
         // Each answer becomes an argument of a process, which cannot hold a NUL.
         let answers: [String]? =
             call.request.body.isEmpty
@@ -91,7 +95,7 @@ struct UploadHandlers {
             guard call.request.body.count <= Limits.uploadAnswerBytes else {
                 throw UploadFailure(.tooLarge, "the answers may have \(Limits.uploadAnswerBytes >> 10) KiB")
             }
-            return try service.read(call.id, answers: answers)
+            return try service.read(call.id, answers: answers, asksAboutConflicts: conflicts == "ask")
         }
     }
 

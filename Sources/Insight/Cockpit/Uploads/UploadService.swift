@@ -11,7 +11,7 @@ package protocol UploadService: Sendable {
     func create(_ files: [Upload.File], author: String?) throws(UploadFailure) -> Upload
     func write(_ bytes: [UInt8], to id: String, file: Int, at offset: Int) throws(UploadFailure) -> Upload
     /// Starts a reading, which changes nothing in the shop. If `answers` is nil, it uses the remembered ones.
-    func read(_ id: String, answers: [String]?) throws(UploadFailure) -> Upload
+    func read(_ id: String, answers: [String]?, asksAboutConflicts: Bool) throws(UploadFailure) -> Upload
     /// Starts sending the orders, unless that has already happened.
     func confirm(_ id: String, reading: Int, author: String?) throws(UploadFailure) -> Upload
     func cancel(_ id: String) throws(UploadFailure) -> Upload
@@ -58,6 +58,8 @@ package struct Upload: Sendable {
     package var answers: [String] = []
     /// Whether they begin with those of an earlier upload.
     package var hasRememberedAnswers = false
+    /// Whether a conflict with earlier files is a question. Otherwise it is a warning, so that a script goes on.
+    package var asksAboutConflicts = false
     /// Whether rfmd knows this export, or an upload with the same columns was sent before.
     package var hasKnownLayout = false
     /// The latest line of progress that `rfmd import --json` has printed, and its result.

@@ -102,12 +102,13 @@ final class UploadCoordinator: UploadService {
         }
     }
 
-    func read(_ id: String, answers: [String]?) throws(UploadFailure) -> Upload {
+    func read(_ id: String, answers: [String]?, asksAboutConflicts: Bool) throws(UploadFailure) -> Upload {
         try change(id, from: [.receiving, .asking, .ready]) { job throws(UploadFailure) in
             if let file = job.upload.files.first(where: { $0.received < $0.size }) {
                 throw UploadFailure(.stale, "'\(file.name)' has not been received in full")
             }
             if answers?.starts(with: job.upload.answers) != true { job.upload.hasRememberedAnswers = false }
+            job.upload.asksAboutConflicts = asksAboutConflicts
             let hasMapping = job.upload.files.contains { ImportMappings.isMapping($0.name) }
             (job.upload.answers, job.wantsRememberedAnswers) = (answers ?? [], answers == nil && !hasMapping)
             startReading(&job)

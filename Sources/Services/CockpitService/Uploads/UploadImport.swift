@@ -47,9 +47,10 @@ final class UploadImport: Sendable {
     /// In the state `sending`, this sends the orders. Otherwise it only compares them with the shop's.
     init(_ upload: Upload, in folder: UploadFolder, configPath: String, _ files: ConfigurationFiles) throws(TextFailure)
     {
+        let asking: [String] = upload.asksAboutConflicts ? ["--earlier=ask"] : []
         let options =
             ["--config=\(configPath)", "--json", "--compare", "--announce", "--max-unpacked=\(folder.unpackLimit)"]
-            + (upload.state == .sending ? ["--send", "--fit"] : ["--earlier=ask"])
+            + (upload.state == .sending ? ["--send", "--fit"] : asking)
             + upload.answers.map { "--answer=\($0)" }
         let limits = ChildProcess.Limits(memoryBytes: MemoryLimit.bytes() / 2, seconds: Limits.uploadImportSeconds)
         child = try ChildProcess(
