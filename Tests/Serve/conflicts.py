@@ -53,6 +53,10 @@ def test_a_file_can_be_corrected_again_after_moving_east(shop: Shop) -> None:
     await_totals(shop, {"3": (1, 3300), "4": (0, 0), "5": (1, 5000)})
     # This export is one hour older.
     expect_known(shop, table, "--zone Asia/Tokyo --exported 2025-03-15T00:07:00Z")
+    # This one is newer, although the first reading ended later still.
+    newer = ORDERS + "105,5,2025-03-15 10:07,55.00,0,paid\n"
+    run(shop, newer, "--send --zone Asia/Tokyo --exported 2025-03-15T03:00:00Z")
+    await_totals(shop, {"3": (1, 3300), "4": (0, 0), "5": (1, 5500)})
 
 
 def test_a_corrected_zone_repeats_no_sale_and_no_refund_without_a_number(shop: Shop) -> None:

@@ -30,6 +30,7 @@ package typealias GuestSales = [Int64: (count: Int, amount: Int64)]
 package struct UploadStore: Sendable {
     package static let capacity = 1_000
     private static let schema = """
+        CREATE TABLE IF NOT EXISTS exports (updated_at INTEGER PRIMARY KEY, exported_at INTEGER);
         CREATE TABLE IF NOT EXISTS guests (at INTEGER PRIMARY KEY, count INTEGER, amount INTEGER);
         CREATE TABLE IF NOT EXISTS orders (layout INTEGER, at INTEGER, tag INTEGER, PRIMARY KEY (layout, at, tag)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS uploads (
@@ -93,6 +94,20 @@ package struct UploadStore: Sendable {
         }
     }
 
+    /// Returns the true times of the exports whose zone was corrected, by the update times that their orders have kept.
+    package func exportTimes() throws(DatabaseFailure) -> [Int64: Int64] {
+        if access(path, F_OK) != 0, errno == ENOENT { return [:] }
+        var times: [Int64: Int64] = [:]
+        try open().run("SELECT * FROM exports") { times[$0.number(0)] = $0.number(1) }
+        return times
+    }
+
+    package func save(exportTimes: [Int64: Int64]) throws(DatabaseFailure) {
+        for (updatedAt, exportedAt) in exportTimes {
+            try open().run("REPLACE INTO exports VALUES (?, ?)", .number(updatedAt), .number(exportedAt))
+        }
+    }
+
     package func save(_ orders: [(id: String, time: Int64)], of layout: Digest) throws(DatabaseFailure) {
         let database = try open()
         try database.transaction { () throws(DatabaseFailure) in
@@ -139,7 +154,7 @@ package struct UploadStore: Sendable {
         try copy?.open().close()
         if let copy { try database.run("ATTACH ? AS earlier", .text(copy.path)) }
         try database.transaction { () throws(DatabaseFailure) in
-            for table in ["guests", "orders", "uploads"] {
+            for table in ["exports", "guests", "orders", "uploads"] {
                 try database.execute("DELETE FROM \(table)")
                 if copy != nil { try database.execute("INSERT INTO \(table) SELECT * FROM earlier.\(table)") }
             }

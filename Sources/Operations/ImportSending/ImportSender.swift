@@ -199,7 +199,9 @@ package struct ImportSender {
         let (cockpit, sales) = (configuration.settings.cockpit, importer.guestSales(in: configuration.version.money))
         let hasSales = sales.values.contains { $0.count > 0 }
         let keepsSales = cockpit.uploads || hasSales
-        guard keepsSales || configuration.settings.ownsAllTopics else { return "" }
+        guard keepsSales || configuration.settings.ownsAllTopics || !importer.correctedExportTimes.isEmpty else {
+            return ""
+        }
         let warning = "Warning: the cockpit will not show the revenue of orders without a customer"
         var folder = stat()
         let isVisible = stat(cockpit.folder.value, &folder) == 0
@@ -221,6 +223,7 @@ package struct ImportSender {
         let store = UploadStore(in: cockpit.folder.value)
         do throws(DatabaseFailure) {
             if keepsSales { try store.save(sales) }
+            try store.save(exportTimes: importer.correctedExportTimes)
             if let layout = options.layout { try store.save(importer.listedOrders, of: layout) }
         } catch { return "\(warning): \(error.text)\n" }
         return ""

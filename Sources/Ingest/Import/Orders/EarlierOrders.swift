@@ -18,6 +18,8 @@ package struct EarlierOrder {
         package var survivor: (String) -> String = { $0 }
         /// True if earlier files are known, and none had these columns.
         package var isLayoutNew = false
+        /// The `correctedExportTimes` of earlier imports.
+        package var exportTimes: [Int64: Int64] = [:]
 
         package init(_ orders: [EarlierOrder]) { self.orders = orders }
     }
@@ -59,6 +61,7 @@ struct EarlierOrders {
     private(set) var sources: [Int32: EarlierOrder] = [:]
     /// The earliest update times of the files' orders.
     private(set) var updateTimes: [Int: Int64] = [:]
+    private(set) var exportTimes: [Int64: Int64] = [:]
     private(set) var conflicts = OrderConflicts(answers: ConflictAnswers())
     private(set) var isLayoutNew = false
     /// Why the stored orders could not be read, if the files can do without them.
@@ -112,14 +115,23 @@ struct EarlierOrders {
             throw Refusal(question.text, asking: [question])
         }
         pairing.assignIDs(among: old)
+        keepUpdateTimes(pairing, found.exportTimes)
         let returners = Set(customers.map(found.survivor))
         enter(found.orders, pairing, edges, people, prefixes) {
             returners.contains($0.customer) || named.contains($0.id)
         }
-        for (own, other) in pairing.pairs {
-            let storedTime = found.orders[other.index].updatedAt
-            let lead = storedTime - pairing.table(of: own).updateTime(ofOrderAt: own.time)
-            if OrderPairing.isRaised(by: lead) { updateTimes[own.index] = storedTime }
+    }
+
+    /// A correction to a zone further east makes an export older, but an order's update time cannot go back. So the
+    /// order keeps its time, and later files are compared with the export's true time, which `known` has.
+    private mutating func keepUpdateTimes(_ pairing: OrderPairing, _ known: [Int64: Int64]) {
+        for (own, other) in pairing.pairs where !pairing.stored[other.index].isLive {
+            let storedTime = pairing.stored[other.index].updatedAt
+            let time = pairing.table(of: own).updateTime(ofOrderAt: own.time)
+            let earliest = known[storedTime, default: storedTime] - pairing.zoneErrors[own.index, default: 0]
+            guard earliest <= time, time < storedTime else { continue }
+            updateTimes[own.index] = max(storedTime, updateTimes[own.index] ?? .min)
+            exportTimes[storedTime] = time
         }
     }
 
@@ -140,7 +152,7 @@ struct EarlierOrders {
             let products = Set(stored[old.index].products.map(ledger.product))
             ledger.orders[new.index].isCut =
                 edges[Int32(new.index)]?.isStrictSubset(of: products) == true && new.amount < old.amount
-                && updateTimes[new.index] == nil
+                && pairing.updateTimes[new.index] == nil
             if ledger.orders[new.index].isCut { continue }
             rest.remove(old.index)
             if !stored[old.index].refunds.isEmpty { refunds[Int32(new.index)] = stored[old.index].refunds }

@@ -29,6 +29,8 @@ struct OrderPairing {
     private(set) var moved: Set<Int> = []
     /// The update times that corrected orders need to win over the stored ones, by ledger index.
     private(set) var updateTimes: [Int: Int64] = [:]
+    /// How much older a corrected zone can make an order's export seem, in ms and by ledger index.
+    private(set) var zoneErrors: [Int: Int64] = [:]
     var conflicts: OrderConflicts
     let stored: [EarlierOrder]
     let ledger: OrderLedger
@@ -41,12 +43,8 @@ struct OrderPairing {
     static let maxZoneShift = 23 * hour - Order.quarterHour
     /// Keeps the time linear even if one customer, such as `Walk-in`, has most of the orders.
     private static let maxCandidates = 500
-    /// A zone further east makes a file seem older, so its update time is raised in steps of this size. Real export
-    /// times do not differ by the odd millisecond, which lets a later import recognise the same export.
-    private static let raiseStep = Order.quarterHour + 1
-
-    /// Returns true if a stored update time that is this far ahead of a file's is the file's own, after being raised.
-    static func isRaised(by lead: Int64) -> Bool { lead > 0 && lead < 2 * day && lead % raiseStep == 0 }
+    /// Daylight saving time may begin or end in either zone.
+    private static let maxClockChange = 2 * hour
 
     /// `old` is sorted by time.
     init(
@@ -117,8 +115,7 @@ struct OrderPairing {
         let votes = Dictionary(grouping: nearest) { $0.old.time - $0.new.time }
             .map { shift, voters in (Set(voters.map { $0.new.person }).count, voters.count, shift) }
         guard let (_, _, shift) = votes.max(by: { $0 < $1 }) else { return }
-        // Daylight saving time may begin or end in either zone.
-        let found = findShifted(by: shift, within: 2 * Self.hour, step: Self.hour)
+        let found = findShifted(by: shift, within: Self.maxClockChange, step: Self.hour)
         let (own, others) = (found.map { $0.new }, found.map { $0.old })
         guard areMostOfTheirDays(own, others) else { return }
         var isLikely = found.count >= min(3, new.count + pairs.count)
@@ -130,14 +127,7 @@ struct OrderPairing {
         }
         guard conflicts.isSame(.zone, found, assuming: isLikely || own[0].isNumbered) else { return remove([], others) }
         accept(found)
-        for (item, other) in found {
-            let time = table(of: item).updateTime(ofOrderAt: item.time)
-            let lead = stored[other.index].updatedAt - time
-            let wasRaised = [-Self.hour, 0, Self.hour].contains { Self.isRaised(by: lead - shift + $0) }
-            guard lead > 0, wasRaised || lead <= abs(shift) + 2 * Self.hour else { continue }
-            let steps = (lead - 1) / Self.raiseStep + 1
-            updateTimes[item.index] = time + steps * Self.raiseStep
-        }
+        for item in own { zoneErrors[item.index] = abs(shift) + Self.maxClockChange }
     }
 
     /// A changed grouping gives a customer other orders with the same sum on the same day.
