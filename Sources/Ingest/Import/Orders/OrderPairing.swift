@@ -1,5 +1,21 @@
-// Pairs the files' orders with those that rfmd has stored for the same days or numbers (docs/import.md, "When a file
-// disagrees with earlier ones"). The steps go from certain to doubtful, and each sees only what the earlier ones left.
+// Pairs the files' orders with those that rfmd has stored for the same days or numbers.
+//
+// The rule: a row is a stored order if their buyer, number and time agree. If one of these differs, the difference names
+// a question. The first line that fits decides, and docs/import.md ("When a file disagrees with earlier ones") has an
+// example of each question.
+//
+//     what agrees                 what differs   further condition            result
+//     buyer, number, time, amount                no number, a lone repeat     question `repeated`
+//     buyer, number, time, amount                                             same order
+//     buyer, day, the day's sum   the orders     most orders of these days    question `grouping`
+//     buyer, number, time         amount                                      same order
+//     buyer, number, amount       time           most orders, by one shift    question `zone`
+//     number                                     the numbering starts again   question `number`
+//     buyer, number               time                                        same order
+//     number, time, amount        buyer                                       question `buyer`
+//     number                      buyer                                       question `number`
+//
+// Two measures tell a pattern from a coincidence: `isMost` and `several`.
 import Guesser
 import Model
 
@@ -14,11 +30,6 @@ struct OrderPairing {
     }
 
     typealias Pair = (new: Item, old: Item)
-
-    private struct Key: Hashable {
-        var number = "", person = ""
-        var date: Int64 = 0, amount: Int64 = 0
-    }
 
     /// The orders that have no partner.
     private(set) var new, old: [Item]
@@ -41,10 +52,12 @@ struct OrderPairing {
     private static let day = CivilTime.millisecondsPerDay, hour = 4 * Order.quarterHour
     /// The noons of two days are at least 23 hours apart.
     static let maxZoneShift = 23 * hour - Order.quarterHour
-    /// Keeps the time linear even if one customer, such as `Walk-in`, has most of the orders.
-    private static let maxCandidates = 500
     /// Daylight saving time may begin or end in either zone.
     private static let maxClockChange = 2 * hour
+
+    private static let several = 3
+
+    private func isMost(_ part: Int, of whole: Int) -> Bool { part * 2 > whole }
 
     /// `old` is sorted by time.
     init(
@@ -91,10 +104,11 @@ struct OrderPairing {
         guard !new.isEmpty, pairs.allSatisfy({ !$0.new.isNumbered }) else { return }
         let added = Dictionary(grouping: new, by: \.time).mapValues(\.count)
         let lacking = Dictionary(grouping: old.filter(counts), by: \.time).mapValues(\.count)
-        let areFew = Dictionary(grouping: pairs, by: { $0.new.time }).allSatisfy { time, equal in
-            lacking[time, default: 0] >= equal.count && (pairs.count == 1 || added[time, default: 0] >= equal.count)
+        let overlaps = Dictionary(grouping: pairs, by: { $0.new.time }).contains { time, equal in
+            func fills(_ rest: [Int64: Int]) -> Bool { isMost(equal.count, of: equal.count + rest[time, default: 0]) }
+            return fills(lacking) || pairs.count > 1 && fills(added)
         }
-        guard areFew, !conflicts.isSame(.repeated, pairs, assuming: true) else { return }
+        guard !overlaps, !conflicts.isSame(.repeated, pairs, assuming: true) else { return }
         new += pairs.map { $0.new }
         pairs = []
     }
@@ -118,12 +132,13 @@ struct OrderPairing {
         let found = findShifted(by: shift, within: Self.maxClockChange, step: Self.hour)
         let (own, others) = (found.map { $0.new }, found.map { $0.old })
         guard areMostOfTheirDays(own, others) else { return }
-        var isLikely = found.count >= min(3, new.count + pairs.count)
+        var isLikely = found.count >= Self.several || found.count == new.count + pairs.count
         if Set(own.map { date($0.time) }).isDisjoint(with: others.map { date($0.time) }) {
             // Regulars who end one file on Sunday evening may begin the next on Monday morning.
             let purchases = Dictionary(grouping: new + old, by: key)
-            if own.count(where: { purchases[key($0), default: []].count > 2 }) * 2 > own.count { return }
-            isLikely = Set(own.map(\.amount)).count >= 3
+            let habits = own.count { purchases[key($0), default: []].count >= Self.several }
+            if isMost(habits, of: own.count) { return }
+            isLikely = Set(own.map(\.amount)).count >= Self.several
         }
         guard conflicts.isSame(.zone, found, assuming: isLikely || own[0].isNumbered) else { return remove([], others) }
         accept(found)
@@ -190,18 +205,18 @@ struct OrderPairing {
         let found = reused + reassigned + redated
         // A till that begins at 1 again may give its regulars the numbers that they had before.
         let restarts = hasFirstNumber && found.count > 1 && found.allSatisfy { $0.old.time < start }
-        // Where most numbers have other buyers, one may also recur with the same buyer or the same amount.
-        guard restarts || reused.count * 2 >= found.count else {
+        // Ids with a date show that the shop's tills have shared numbers before, so it is not asked every week.
+        let isUsual = min(found.count, all.count { counts($0) && $0.id != $0.number }) >= Self.several
+        // Among reused numbers, a few recur with the same buyer or the same amount by chance.
+        if !restarts && isMost(redated.count + reassigned.count, of: found.count) {
             pairs += redated
             settle(.buyer, reassigned, assuming: true)
-            return settle(.number, reused, assuming: false)
+            settle(.number, reused, assuming: false)
+        } else if isUsual && conflicts.answers.isSame[.number] == nil {
+            new += found.map { $0.new }
+        } else {
+            settle(.number, found, assuming: false)
         }
-        // Ids with a date show that the shop's tills have shared numbers before, so it is not asked every week.
-        let isUsual = found.count > 2 && all.count(where: { counts($0) && $0.id != $0.number }) > 2
-        guard isUsual && conflicts.answers.isSame[.number] == nil else {
-            return settle(.number, found, assuming: false)
-        }
-        new += found.map { $0.new }
     }
 
     private mutating func settle(_ kind: ConflictAnswers.Kind, _ found: [Pair], assuming isLikely: Bool) {
@@ -219,7 +234,7 @@ struct OrderPairing {
         }
     }
 
-    // MARK: Searching
+    // MARK: Terms of the rule
 
     func table(of item: Item) -> ParsedTable { tables[Int(ledger.orders[item.index].table)] }
 
@@ -243,14 +258,14 @@ struct OrderPairing {
     /// Tells a changed reading from a coincidence. One side is enough, because the other may also have a second till's
     /// orders, or the rest of a day.
     private func areMostOfTheirDays(_ own: [Item], _ others: [Item]) -> Bool {
-        func isMost(_ part: [Item], of unpaired: [Item]) -> Bool {
+        func fills(_ part: [Item], _ unpaired: [Item]) -> Bool {
             let dates = part.map { date($0.time) }
             guard let first = dates.min(), let last = dates.max() else { return false }
             let all = unpaired.filter { (first...last).contains(date($0.time)) }
             let (buyers, allBuyers) = (Set(part.map(\.person)), Set(all.map(\.person)))
-            return part.count * 2 > all.count && buyers.count * 2 > allBuyers.count
+            return isMost(part.count, of: all.count) && isMost(buyers.count, of: allBuyers.count)
         }
-        return isMost(own, of: new.filter { !$0.person.isEmpty }) || isMost(others, of: old.filter(counts))
+        return fills(own, new.filter { !$0.person.isEmpty }) || fills(others, old.filter(counts))
     }
 
     private func findNumbers(where matches: (Item, Item) -> Bool) -> [Pair] {
@@ -262,31 +277,6 @@ struct OrderPairing {
                 return matches(own, other)
                     && (!isDaily[Int(entry.table)] || entry.day(of: own.time) == entry.day(of: other.time))
             })
-    }
-
-    /// Gives each of the files' orders a free stored order that has the same key and `matches`. It takes the one that is
-    /// nearest to the order's time plus `shift`.
-    private func find(
-        by key: (Item) -> Key, shift: Int64 = 0, within tolerance: Int64 = 0, where matches: (Item, Item) -> Bool
-    ) -> [Pair] {
-        if new.isEmpty || old.isEmpty { return [] }
-        // The earliest orders come last, where they are cheap to remove.
-        var free = Dictionary(grouping: old.reversed(), by: key)
-        var found: [Pair] = []
-        for item in new.sorted(by: { $0.time < $1.time }) {
-            guard let slot = free.index(forKey: key(item)) else { continue }
-            let time = item.time + shift
-            while let past = free.values[slot].last, past.time < time - tolerance { free.values[slot].removeLast() }
-            var (best, distance) = (Int?.none, tolerance + 1)
-            for position in free.values[slot].indices.suffix(Self.maxCandidates).reversed() {
-                let other = free.values[slot][position]
-                let gap = other.time - time
-                if gap >= distance { break }
-                if abs(gap) < distance && matches(item, other) { (best, distance) = (position, abs(gap)) }
-            }
-            if let best { found.append((item, free.values[slot].remove(at: best))) }
-        }
-        return found
     }
 
     private mutating func accept(_ found: [Pair]) { pairs += take(found) }
