@@ -236,3 +236,13 @@ def test_expired_imports_are_not_taken_for_live_records(shop: Shop) -> None:
     expire(shop, "rfm.events", "rfm.requests")
     shop.start()
     expect_words(run(shop, ROWS + "12431,2025-03-14,800.00\n", "--send")["report"], "no known customer")
+
+
+def test_a_till_misses_only_its_own_orders(shop: Shop) -> None:
+    shop.start()
+    kept = RECEIPTS + "101,ann,2025-03-13,10.00\n104,bo,2025-03-14,20.00\n"
+    run(shop, kept + "102,ann,2025-03-13,1.00\n103,bo,2025-03-14,2.00\n")
+    expect(run(shop, RECEIPTS + "901,cy,2025-03-13,30.00\n902,ann,2025-03-14,40.00\n")["missing"]["orders"], 0)
+    for options in "--send", "--send --earlier missing=cancel":
+        expect([each["order_id"] for each in run(shop, kept, options)["missing"]["examples"]], ["102", "103"])
+    await_totals(shop, {"ann": (2, 5000), "bo": (1, 2000), "cy": (1, 3000)})

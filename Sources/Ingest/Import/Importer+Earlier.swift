@@ -12,9 +12,14 @@ extension Importer {
     /// The orders from earlier files with the same columns that the files' days lack.
     package var missingOrders: [EarlierOrder] { missing.compactMap { earlier.sources[$0.ledgerIndex] } }
 
-    /// The ids and the times under which the orders are sent.
-    package var listedOrders: [(id: String, time: Int64)] {
-        (finalOrders.orders + finalOrders.cancellations).map { (eventOrderID($0.ledgerIndex), $0.time) }
+    /// The ids and the times under which each table's orders are sent.
+    package var listedOrders: [[(id: String, time: Int64)]] {
+        var lists: [[(id: String, time: Int64)]] = tables.map { _ in [] }
+        for order in finalOrders.orders + finalOrders.cancellations {
+            let table = Int(ledger.orders[Int(order.ledgerIndex)].table)
+            lists[table].append((eventOrderID(order.ledgerIndex), order.time))
+        }
+        return lists
     }
 
     /// Whether the files' orders take the place of stored ones that have other ids.
@@ -29,7 +34,7 @@ extension Importer {
     /// The ledger of sales may have found an order under its other name.
     private var missing: [FinalOrder] {
         if earlier.missing.isEmpty { return [] }
-        let listed = Set(listedOrders.map { $0.id })
+        let listed = Set(listedOrders.joined().map { $0.id })
         return earlier.missing.filter { !listed.contains(eventOrderID($0.ledgerIndex)) }
     }
 

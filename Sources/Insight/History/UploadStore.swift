@@ -32,7 +32,8 @@ package struct UploadStore: Sendable {
     private static let schema = """
         CREATE TABLE IF NOT EXISTS exports (updated_at INTEGER PRIMARY KEY, exported_at INTEGER);
         CREATE TABLE IF NOT EXISTS guests (at INTEGER PRIMARY KEY, count INTEGER, amount INTEGER);
-        CREATE TABLE IF NOT EXISTS orders (layout INTEGER, at INTEGER, tag INTEGER, PRIMARY KEY (layout, at, tag)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS orders (
+            layout INTEGER, at INTEGER, tag INTEGER, file INTEGER, PRIMARY KEY (layout, at, tag)) WITHOUT ROWID;
         CREATE TABLE IF NOT EXISTS uploads (
             id TEXT UNIQUE, at INTEGER, author TEXT, files BLOB, sent INTEGER, new INTEGER, changed INTEGER,
             known INTEGER, doubts_amount INTEGER, layout TEXT, answers BLOB)
@@ -108,13 +109,16 @@ package struct UploadStore: Sendable {
         }
     }
 
+    /// Notes the orders of one file. A known order stays with the file that has first listed it.
     package func save(_ orders: [(id: String, time: Int64)], of layout: Digest) throws(DatabaseFailure) {
         let database = try open()
         try database.transaction { () throws(DatabaseFailure) in
+            var file: Int64 = 0
+            try database.run("SELECT coalesce(max(file), 0) + 1 FROM orders") { file = $0.number(0) }
             for (id, time) in orders {
                 try database.run(
-                    "INSERT OR IGNORE INTO orders VALUES (?, ?, ?)", Self.key(layout), .number(time),
-                    .number(Self.tag(id)))
+                    "INSERT OR IGNORE INTO orders VALUES (?, ?, ?, ?)", Self.key(layout), .number(time),
+                    .number(Self.tag(id)), .number(file))
             }
         }
     }
@@ -134,12 +138,19 @@ package struct UploadStore: Sendable {
             if row.number(0) != 0 { hasOwn = true } else { hasOthers = true }
         }
         if !hasOthers { return (false, { _ in true }) }
-        var tags: Set<Int64> = []
-        try database.run(
-            "SELECT tag FROM orders WHERE layout = ? AND at BETWEEN ? AND ?", Self.key(layout),
+        let file = try files(of: layout, in: period)
+        return (!hasOwn, { file($0) != nil })
+    }
+
+    /// Returns a function that gives the number of the file that has first listed an order id of this layout and period.
+    package func files(of layout: Digest, in period: ClosedRange<Int64>) throws(DatabaseFailure) -> (String) -> Int64? {
+        if access(path, F_OK) != 0, errno == ENOENT { return { _ in nil } }
+        var byTag: [Int64: Int64] = [:]
+        try open().run(
+            "SELECT tag, min(file) FROM orders WHERE layout = ? AND at BETWEEN ? AND ? GROUP BY tag", Self.key(layout),
             .number(period.lowerBound), .number(period.upperBound)
-        ) { tags.insert($0.number(0)) }
-        return (!hasOwn, { tags.contains(Self.tag($0)) })
+        ) { byTag[$0.number(0)] = $0.number(1) }
+        return { byTag[Self.tag($0)] }
     }
 
     private static func key(_ layout: Digest) -> Database.Value { .number(Int64(bitPattern: layout.low)) }

@@ -52,6 +52,7 @@ package struct EarlierOrderSearch {
         let store = UploadStore(in: configuration.settings.cockpit.folder.value)
         let ofLayout = try? store.orders(of: layout ?? .zero, in: period ?? 0...0)
         found.isLayoutNew = ofLayout?.isNew == true
+        found.loadFiles = { try? store.files(of: layout ?? .zero, in: period ?? 0...0) }
         found.exportTimes = (try? store.exportTimes()) ?? [:]
         try shards.forEachShard { shard in
             let engine = shard.engine

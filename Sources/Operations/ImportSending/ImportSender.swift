@@ -224,7 +224,9 @@ package struct ImportSender {
         do throws(DatabaseFailure) {
             if keepsSales { try store.save(sales) }
             try store.save(exportTimes: importer.correctedExportTimes)
-            if let layout = options.layout { try store.save(importer.listedOrders, of: layout) }
+            if let layout = options.layout {
+                for orders in importer.listedOrders { try store.save(orders, of: layout) }
+            }
         } catch { return "\(warning): \(error.text)\n" }
         return ""
     }

@@ -18,6 +18,8 @@ package struct EarlierOrder {
         package var survivor: (String) -> String = { $0 }
         /// True if earlier files are known, and none had these columns.
         package var isLayoutNew = false
+        /// Returns a function that says which earlier file has first listed an order id.
+        package var loadFiles: () -> ((String) -> Int64?)? = { nil }
         /// The `correctedExportTimes` of earlier imports.
         package var exportTimes: [Int64: Int64] = [:]
 
@@ -117,7 +119,7 @@ struct EarlierOrders {
         pairing.assignIDs(among: old)
         keepUpdateTimes(pairing, found.exportTimes)
         let returners = Set(customers.map(found.survivor))
-        enter(found.orders, pairing, edges, people, prefixes) {
+        enter(found, pairing, edges, people, prefixes) {
             returners.contains($0.customer) || named.contains($0.id)
         }
     }
@@ -137,10 +139,10 @@ struct EarlierOrders {
 
     /// Adds the stored orders that the files need, replace or lack to the ledger.
     private mutating func enter(
-        _ stored: [EarlierOrder], _ pairing: OrderPairing, _ edges: [Int32: Set<Int32>],
+        _ found: EarlierOrder.Found, _ pairing: OrderPairing, _ edges: [Int32: Set<Int32>],
         _ people: [String], _ prefixes: ShopPrefixes, mayBeRefunded: (EarlierOrder) -> Bool
     ) {
-        let ledger = pairing.ledger
+        let (ledger, stored) = (pairing.ledger, found.orders)
         let days = pairing.old.isEmpty ? [] : Self.days(ledger)
         // Of a person's several ids, the one on a return must lead to their orders.
         var customers: [String: Int32] = [:]
@@ -164,10 +166,14 @@ struct EarlierOrders {
             replaced.append(order)
             rest.remove(old.index)
         }
-        for old in pairing.old where rest.contains(old.index) && stored[old.index].isOfLayout {
+        var lacking = pairing.old.filter { old in
+            guard rest.contains(old.index), stored[old.index].isOfLayout else { return false }
             // The files may list the order as refunded, or without a readable date.
             let isListed = ledger.order(named: old.id).map { !ledger.orders[$0].isSale } == true
-            guard !isListed, days.contains(where: { $0.contains(old.time) }) else { continue }
+            return !isListed && days.contains { $0.contains(old.time) }
+        }
+        if !lacking.isEmpty, let file = found.loadFiles() { lacking = pairing.withoutOtherTills(lacking, file: file) }
+        for old in lacking {
             var order = add(stored[old.index], of: nil, to: ledger, prefixes)
             order.updatedAt = pairing.tables.map(\.exportTime).reduce(order.updatedAt, max)
             missing.append(order)

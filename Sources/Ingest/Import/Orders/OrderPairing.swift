@@ -57,7 +57,7 @@ struct OrderPairing {
 
     private static let several = 3
 
-    private func isMost(_ part: Int, of whole: Int) -> Bool { part * 2 > whole }
+    func isMost(_ part: Int, of whole: Int) -> Bool { part * 2 > whole }
 
     /// `old` is sorted by time.
     init(
