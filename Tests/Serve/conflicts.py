@@ -2,6 +2,8 @@
 
 from imports import await_intake, expire
 from served_shop import Shop, expect, expect_words
+from silence import DAY, HOUR, START, instant
+from till import Till
 from uploader import Uploader, start_with_uploads
 from weekly_files import ORDERS, await_totals, counts, run
 
@@ -246,3 +248,22 @@ def test_a_till_misses_only_its_own_orders(shop: Shop) -> None:
     for options in "--send", "--send --earlier missing=cancel":
         expect([each["order_id"] for each in run(shop, kept, options)["missing"]["examples"]], ["102", "103"])
     await_totals(shop, {"ann": (2, 5000), "bo": (1, 2000), "cy": (1, 3000)})
+
+
+def sell_live(till: Till, customer: str) -> None:
+    event = {"type": "purchase", "event_id": "e1", "order_id": "web-1", "customer_id": customer, "amount": "10.00"}
+    expect(till.shop.post(event | {"occurred_at": instant(START - HOUR)}), 200)
+    await_totals(till.shop, {customer: (1, 1000)})
+
+
+def test_the_ids_of_a_quiet_source_are_still_checked(shop: Shop) -> None:
+    till = Till(shop, erasure={"within": "30d"}, cockpit=shop.settings["cockpit"] | {"uploads": True})
+    till.go_to(START)
+    sell_live(till, "ann@example.com")
+    await_intake(shop)
+    shop.stop()
+    expire(shop, "rfm.events")
+    till.go_to(START + 20 * DAY)
+    await_intake(shop)
+    refusal = run(shop, f"{ROWS}12431,{instant(START + DAY)},8.00\n", "--send", status=1)
+    expect_words(refusal["message"], "would become two customers")

@@ -45,10 +45,11 @@ package struct ImportSender {
     package var isFitMissing: Bool { (try? fitter.isFitMissing()) == true }
 
     /// Whether the time stands still at the end of the files. It is false if the intake's state cannot be read.
-    package var livesOnFiles: Bool {
-        guard configuration.watchOptions.mayLiveOnFiles else { return false }
-        let watch = try? IntakeTopic(name: configuration.outputs.intake, client: client).sourceWatch(configuration)
-        return watch?.livesOnFiles(afterImportAt: clock.now()) == true
+    package var livesOnFiles: Bool { sourceWatch?.livesOnFiles(afterImportAt: clock.now()) == true }
+
+    private var sourceWatch: SourceWatch? {
+        guard configuration.watchOptions.mayLiveOnFiles else { return nil }
+        return try? IntakeTopic(name: configuration.outputs.intake, client: client).sourceWatch(configuration)
     }
 
     /// The sender writes only to `brokers`, which are the configured ones unless they are given.
@@ -109,7 +110,9 @@ package struct ImportSender {
         }
         progress.end()
         do throws(TransportFailure) {
-            try scan.readStoredOwners(registration, events: configuration.outputs.events) { livesOnFiles }
+            try scan.readStoredOwners(registration, events: configuration.outputs.events) {
+                sourceWatch?.hasOnlyImports == true
+            }
         } catch {
             guard case .denied(let text) = error else { throw client.failure(error) }
             report("Orders whose events were deleted cannot be matched with the files: \(text)\n")

@@ -67,11 +67,11 @@ final class LiveTopicScan {
     }
 
     /// Reads the intake's owners of orders, if records have been deleted from its output topic, `events`.
-    func readStoredOwners(_ registration: ImportOwnerRegistration, events: String, livesOnFiles: () -> Bool)
+    func readStoredOwners(_ registration: ImportOwnerRegistration, events: String, hasOnlyImports: () -> Bool)
         throws(TransportFailure)
     {
         guard truncatedTopics.contains(events) else { return }
-        records.livesOnFiles = livesOnFiles()
+        records.hasOnlyImports = hasOnlyImports()
         for (order, owner) in try registration.storedOwners() {
             records.addStoredOwner(owner.customer, of: order, updatedAt: owner.updatedAt)
         }

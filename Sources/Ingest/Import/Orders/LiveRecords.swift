@@ -19,7 +19,7 @@ package final class LiveRecords {
     /// Whether records have been deleted from a topic. If so, rfmd may know orders that no remaining record mentions.
     package var isTruncated = false
     /// Whether the stored owners stem from imports, and so say nothing about the ids that a live source uses.
-    package var livesOnFiles = false
+    package var hasOnlyImports = false
 
     private let importer: Importer
     private let ledger: OrderLedger
@@ -157,7 +157,7 @@ package final class LiveRecords {
 
     /// Adds the customer that the intake has stored for an order. A later call for the same order wins.
     package func addStoredOwner(_ customer: String, of order: String, updatedAt: Int64? = nil) {
-        add(customer: customer, order: nil, isImported: livesOnFiles)
+        add(customer: customer, order: nil, isImported: hasOnlyImports)
         if let index = orderIndexes[order], index >= 0 {
             storedOwners[index] = ledger.customer(survivor(of: customer))
         } else if let slash = order.lastIndex(of: "/"), let index = orderIndexes[String(order[..<slash])], index >= 0,

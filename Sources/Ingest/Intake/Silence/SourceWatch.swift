@@ -210,6 +210,11 @@ package final class SourceWatch {
         return sources.values.allSatisfy { $0.orders.rhythm.latest ?? .min < now - SourceWatch.livePeriod }
     }
 
+    /// Whether the shop lives on files, and no source has ever delivered an order.
+    package var hasOnlyImports: Bool {
+        filesUntil != nil && sources.values.allSatisfy { $0.orders.rhythm.latest == nil }
+    }
+
     private func leaveFiles() {
         (filesUntil, isFilesUntilUnsaved, nextJudgement) = (nil, true, .min)
         announceFiles()
