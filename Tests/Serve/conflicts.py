@@ -267,3 +267,16 @@ def test_the_ids_of_a_quiet_source_are_still_checked(shop: Shop) -> None:
     await_intake(shop)
     refusal = run(shop, f"{ROWS}12431,{instant(START + DAY)},8.00\n", "--send", status=1)
     expect_words(refusal["message"], "would become two customers")
+
+
+def test_a_file_is_announced_in_the_shards_without_orders(shop: Shop) -> None:
+    till, names = Till(shop), [f"buyer{letter}" for letter in "abcdefghijkl"]
+    till.go_to(START)
+    sell_live(till, "ann")
+    rows = [(f"{name}-{n}", name, START - 60 * n, 10, "paid") for name in names for n in (1, 2)]
+    till.send(till.export(rows, START, announces=True))
+    # The replay of the journal must come to the same events.
+    shop.kill()
+    till.start()
+    await_totals(shop, {"ann": (1, 1000)} | dict.fromkeys(names, (2, 2000)))
+    expect(sorted(event["subject"] for event in till.events() if event["data"]["to"] == "second"), names)

@@ -7,6 +7,7 @@ extension Importer {
 
     package var conflicts: OrderConflicts { earlier.conflicts }
     package var isLayoutNew: Bool { earlier.isLayoutNew }
+    package var endOfHistory: Int64? { earlier.endOfHistory }
     /// The files' true export times, by the later update times with which their orders are sent.
     package var correctedExportTimes: [Int64: Int64] { earlier.exportTimes }
     /// The orders from earlier files with the same columns that the files' days lack.

@@ -56,6 +56,7 @@ package struct EarlierOrderSearch {
         found.exportTimes = (try? store.exportTimes()) ?? [:]
         try shards.forEachShard { shard in
             let engine = shard.engine
+            if let end = engine.endOfHistory { found.endOfHistory = max(end, found.endOfHistory ?? .min) }
             let idsByKey = Dictionary(ids.map { (shard.key(ofOrder: $0), $0) }) { $1 }
             for ordinal in 0..<shard.customers.customerCount {
                 let customer = shard.customers.withID(ordinal) { String(decoding: $0, as: UTF8.self) }

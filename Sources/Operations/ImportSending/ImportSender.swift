@@ -378,6 +378,7 @@ package struct ImportSender {
     {
         var record = ControlRecord(kind, time: importer.ordersKnownUntil)
         record.isAnnounced = options.announces
+        if kind == .importBegins { record.endOfHistory = importer.endOfHistory }
         guard record.isAnnounced || configuration.marksImports, importer.latestOrderTime != nil else { return }
         let value = ByteBuffer()
         value.append(contentsOf: record.encoded)

@@ -59,6 +59,8 @@ package struct ControlRecord: Equatable, Sendable {
     package var isLast = false
     /// In an `importBegins`, whether the import's changes are to emit events.
     package var isAnnounced = false
+    /// In an `importBegins`, the latest `Engine.endOfHistory` of all shards. It is stored in the place of `merge`.
+    package var endOfHistory: Int64?
     /// The merge number, which correlates a `state` reply with its `leave`.
     package var merge: Int64 = 0
     /// In a `leave`, the surviving id, which is the id that the customer is merged into.
@@ -84,7 +86,7 @@ package struct ControlRecord: Equatable, Sendable {
         buffer.append(kind.rawValue)
         buffer.append(UInt8((announcesUnknown ? 1 : 0) | (isLast ? 2 : 0) | (isAnnounced ? 4 : 0)))
         buffer.append(time ?? .min)
-        buffer.append(merge)
+        buffer.append(endOfHistory ?? merge)
         survivor.withUnsafeBytes(buffer.appendLengthPrefixed)
         buffer.append(contentsOf: state)
         return buffer.array
@@ -102,7 +104,9 @@ package struct ControlRecord: Equatable, Sendable {
             (merge, survivor) = (try reader.read(), Array(try reader.readLengthPrefixed()))
             state = Array(try reader.readBytes(reader.remaining))
         } catch { return nil }
-        guard time.map((Limits.earliestTime..<Limits.latestTime).contains) != false,
+        if kind == .importBegins && merge != 0 { (endOfHistory, merge) = (merge, 0) }
+        let validTimes = Limits.earliestTime..<Limits.latestTime
+        guard time.map(validTimes.contains) != false, endOfHistory.map(validTimes.contains) != false,
             survivor.count <= Limits.customerIDBytes
         else { return nil }
     }

@@ -94,8 +94,10 @@ extension Engine {
     /// The end of the history that an import would continue. Without one, an import cannot be announced.
     package var endOfHistory: Int64? { imports.isFirstUnfinished ? nil : ordersKnownUntil ?? latestOrder() }
 
-    package func beginImport(isAnnounced: Bool) {
-        let end = endOfHistory
+    /// `endInShop` is the latest `endOfHistory` of all shards, of which this one may have no order yet.
+    package func beginImport(isAnnounced: Bool, after endInShop: Int64? = nil) {
+        var end = endOfHistory
+        if rules.edition >= .fourth, let endInShop { end = max(endInShop, end ?? .min) }
         imports.isFirstUnfinished = end == nil
         imports.announcesSince = isAnnounced ? end.map { $0 - Engine.importedNewsPeriod } : nil
     }

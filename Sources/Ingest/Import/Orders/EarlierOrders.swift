@@ -18,6 +18,8 @@ package struct EarlierOrder {
         package var survivor: (String) -> String = { $0 }
         /// True if earlier files are known, and none had these columns.
         package var isLayoutNew = false
+        /// The time up to which any shard has orders.
+        package var endOfHistory: Int64?
         /// Returns a function that says which earlier file has first listed an order id.
         package var loadFiles: () -> ((String) -> Int64?)? = { nil }
         /// The `correctedExportTimes` of earlier imports.
@@ -66,6 +68,7 @@ struct EarlierOrders {
     private(set) var exportTimes: [Int64: Int64] = [:]
     private(set) var conflicts = OrderConflicts(answers: ConflictAnswers())
     private(set) var isLayoutNew = false
+    private(set) var endOfHistory: Int64?
     /// Why the stored orders could not be read, if the files can do without them.
     private(set) var failure: String?
 
@@ -96,7 +99,7 @@ struct EarlierOrders {
             failure = error.message
             return
         }
-        isLayoutNew = found.isLayoutNew
+        (isLayoutNew, endOfHistory) = (found.isLayoutNew, found.endOfHistory)
         found.orders.removeAll { !$0.id.hasPrefix(prefixes.order("")) }
         if found.orders.isEmpty { return }
         found.orders.sort { ($0.time, $0.id) < ($1.time, $1.id) }

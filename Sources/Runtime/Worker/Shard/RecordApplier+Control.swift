@@ -84,7 +84,7 @@ extension RecordApplier {
     private func noteOrders(_ record: ControlRecord, at now: Int64?) {
         let time = record.time ?? Limits.earliestTime
         switch record.kind {
-        case .importBegins: engine.beginImport(isAnnounced: record.isAnnounced)
+        case .importBegins: engine.beginImport(isAnnounced: record.isAnnounced, after: record.endOfHistory)
         case .importEnds: engine.endImport(until: time, at: now)
         case .timeStops: engine.stopTime(at: time, now: now)
         case .timeResumes: engine.resumeTime(at: now)

@@ -81,6 +81,7 @@ final class Workload {
         let kind = random.pick([ControlRecord.Kind.importBegins, .importEnds, .timeStops, .timeResumes])
         var record = ControlRecord(kind, time: now - random.int64(0...10_000))
         record.isAnnounced = random.one(in: 2)
+        if kind == .importBegins && record.time?.isMultiple(of: 2) == true { record.endOfHistory = record.time }
         for log in world.cluster.logs(of: World.outputs.events) where log.previousLogs.isEmpty {
             let value = world.cluster.arena.store(record.encoded)
             log.append(LogEntry(timestamp: now, key: nil, value: value, headers: []), producer: 0)
