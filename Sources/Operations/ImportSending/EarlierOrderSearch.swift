@@ -16,14 +16,18 @@ import Worker
 package struct EarlierOrderSearch {
     private let configuration: Configuration
     private let reporter: Reporter
+    private let loaded: LoadedState?
 
     /// `layout` returns the digest of the files' headers, once they have been read.
-    package static func lookup(_ configuration: Configuration, _ reporter: Reporter, layout: @escaping () -> Digest?)
+    package static func lookup(
+        _ configuration: Configuration, _ reporter: Reporter, keepingIn loaded: LoadedState?,
+        layout: @escaping () -> Digest?
+    )
         -> EarlierOrder.Lookup
     {
         { (customers, orders, period) throws(Refusal) in
             do throws(TextFailure) {
-                return try EarlierOrderSearch(configuration: configuration, reporter: reporter).find(
+                return try EarlierOrderSearch(configuration: configuration, reporter: reporter, loaded: loaded).find(
                     customers: customers, orders: orders, period, layout())
             } catch { throw Refusal("the orders of earlier imports cannot be read: \(error.text)") }
         }
@@ -45,7 +49,9 @@ package struct EarlierOrderSearch {
         defer { live.close() }
         let (shards, stored) = (try ShardCopies(configuration, live), StoredIntake(live))
         try live.brokers.ask(stored.catchUp())
-        let ids = try importedIDs(in: shards.topic, live).union(stored.owners.values.flatMap(\.keys)).union(orders)
+        loaded?.intake = stored
+        var ids = orders.union(stored.owners.values.flatMap(\.keys))
+        var hasReadTopic = false
         let aliases = stored.aliases
         found.survivor = { String(decoding: aliases.survivor(of: Array($0.utf8)), as: UTF8.self) }
         let requested = Set(customers.map(found.survivor))
@@ -54,13 +60,19 @@ package struct EarlierOrderSearch {
         found.isLayoutNew = ofLayout?.isNew == true
         found.loadFiles = { try? store.files(of: layout ?? .zero, in: period ?? 0...0) }
         found.exportTimes = (try? store.exportTimes()) ?? [:]
-        try shards.forEachShard { shard in
+        try shards.forEachShard(keepingIn: loaded) { shard throws(TextFailure) in
             let engine = shard.engine
             if let end = engine.endOfHistory { found.endOfHistory = max(end, found.endOfHistory ?? .min) }
-            let idsByKey = Dictionary(ids.map { (shard.key(ofOrder: $0), $0) }) { $1 }
+            var idsByKey = Dictionary(ids.map { (shard.key(ofOrder: $0), $0) }) { $1 }
             for ordinal in 0..<shard.customers.customerCount {
                 let customer = shard.customers.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
                 for key in engine.orderKeys(of: ordinal) {
+                    if !hasReadTopic && idsByKey[key] == nil {
+                        hasReadTopic = true
+                        let imported = try importedIDs(in: shards.topic, live)
+                        ids.formUnion(imported)
+                        for id in imported { idsByKey[shard.key(ofOrder: id)] = id }
+                    }
                     guard let id = idsByKey[key], let order = engine.storedOrder(key, of: ordinal),
                         period?.contains(order.time) == true || requested.contains(customer) || orders.contains(id)
                     else { continue }

@@ -49,7 +49,7 @@ package struct ImportComparison {
         if shardsLeft == 0 { throw TextFailure(text: "there is no state to compare with yet: start rfmd first") }
         var finished: Set<String> = []
         isUnfamiliar = importer.isLayoutNew
-        try ShardCopies(configuration, live).forEachShard { shard in
+        try ShardCopies(configuration, live).forEachShard(from: options.loaded) { shard throws(TextFailure) in
             shardsLeft -= 1
             let knownCount = shard.customers.customerCount
             isAnnounced = isAnnounced || options.announces && shard.engine.endOfHistory != nil

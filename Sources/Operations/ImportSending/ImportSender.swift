@@ -93,11 +93,13 @@ package struct ImportSender {
                     "nothing was sent: the intake has \(unread) in '\(source)', so the live customer ids are not "
                     + "known. Start rfmd, and send again when `rfmd status` shows no lag")
         }
-        let stored = StoredIntake(live)
+        let stored = options.loaded?.intake ?? StoredIntake(live)
+        stored.live = live
         if configuration.settings.routesCustomers {
             report(try awaitEarlierImport(importer, topic, live))
             if configuration.identity != nil { try client.ask(stored.catchUp()) }
-            importer.use(stored.aliases, configuration.erasure == nil ? ErasedList() : try live.erased())
+            let aliases = configuration.identity == nil ? AliasTable() : stored.aliases
+            importer.use(aliases, configuration.erasure == nil ? ErasedList() : try live.erased())
         }
         let registration = ImportOwnerRegistration(configuration, shop: options.shop, stored, client)
         let salesReport = try matchSales(importer, registration, stored)

@@ -1,6 +1,7 @@
 // Scans the live topics (the daemon's inputs) before an import is sent. It checks that they use the same customer and
 // order ids as the imported files, and detects which partitioner their producers use.
 import Codec
+import Config
 import Import
 import Model
 import Offline
@@ -57,12 +58,24 @@ final class LiveTopicScan {
         // This user need not be allowed to read the versions.
         var published = PublishedState(group: live.brokers.group)
         if live.counts[live.outputs.versions] != nil { try? published.read(live.outputs.versions, live.reader) }
-        try live.forEachRecord(of: topic) { record, _ in
+        let starts = try firstNeededOffsets(of: topic, live)
+        try live.forEachRecord(of: topic, from: starts) { record, _ in
             let headers = live.reader.headers(of: record)
             if published.isUndone(offset: record.offset, timestamp: record.timestamp, headers: headers) { return }
             guard headers.contains(where: { $0.name == "rfm-backfill" }), case .event = decoder.decode(record.value)
             else { return }
             process(record.value, String(decoding: decoder.event.pointee.customer, as: UTF8.self), headers, decoder)
+        }
+    }
+
+    /// The requests that the intake has forwarded need no second look, as long as its output topic is complete.
+    private func firstNeededOffsets(of topic: String, _ live: LiveTopics) throws(TextFailure) -> [Int64] {
+        let (events, requests) = (try live.ranges(of: live.outputs.events), try live.ranges(of: topic))
+        let partitions = live.counts.partitions(of: topic)
+        guard events.allSatisfy({ $0.first == 0 }), events.contains(where: { $0.end > 0 }),
+            let unread = try? live.brokers.ofIntake.reader().lag(in: partitions, timeout: 0)
+        else { return [] }
+        return zip(partitions, requests).map { partition, range in min(range.end, unread[partition]?.lowerBound ?? .max)
         }
     }
 

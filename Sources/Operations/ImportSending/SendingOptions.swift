@@ -11,6 +11,7 @@ package struct SendingOptions {
     package var fitsFirst = false
     /// Whether the changes that the orders cause are emitted as events.
     package var announces = false
+    package var loaded: LoadedState?
     package var progress = ImportProgress()
     /// The command that starts the daemon, for messages.
     package var startCommand = "rfmd run"

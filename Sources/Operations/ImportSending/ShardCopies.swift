@@ -34,8 +34,11 @@ struct ShardCopies {
         return try !live.awaitIntake(in: live.outputs.requests)
     }
 
-    /// Calls `body` with each shard that has a state.
-    func forEachShard(_ body: (ShardCopy) -> Void) throws(TextFailure) {
+    /// Calls `body` with each shard that has a state. A `body` that leaves it unchanged may keep it for a later call.
+    func forEachShard(
+        from earlier: LoadedState? = nil, keepingIn later: LoadedState? = nil,
+        _ body: (ShardCopy) throws(TextFailure) -> Void
+    ) throws(TextFailure) {
         let journals = live.counts.partitions(of: live.outputs.journal)
         guard let topic, !journals.isEmpty else { return }
         let client = live.brokers
@@ -47,7 +50,10 @@ struct ShardCopies {
         }
         let shards = CommittedShards(live.outputs, client, live.reader, storage) {}
         for journal in journals {
-            let (copy, offset) = try load(journal, shards, topic)
+            let loaded: (ShardCopy, Int64)
+            if let kept = earlier?.shard { loaded = kept } else { loaded = try load(journal, shards, topic) }
+            earlier?.shard = nil
+            let (copy, offset) = loaded
             let partition = TopicPartition(topic: topic, partition: journal.partition)
             do throws(TransportFailure) {
                 // The shard may not have committed the end of an earlier import yet.
@@ -55,8 +61,9 @@ struct ShardCopies {
                 try live.reader.scan(partition, from: offset, end: end, onWait: live.reportWait) { record in
                     copy.apply(record.value, key: record.key, live.reader.headers(of: record), at: record.timestamp)
                 }
+                if journals.count == 1 { later?.shard = (copy, end) }
             } catch { throw client.failure(error) }
-            body(copy)
+            try body(copy)
         }
     }
 

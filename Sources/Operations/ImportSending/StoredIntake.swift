@@ -8,7 +8,8 @@ import Offline
 import Worker
 
 final class StoredIntake {
-    private let live: LiveTopics
+    /// A later step replaces it, because each step closes its own reader.
+    var live: LiveTopics
     private var nextOffset: Int64 = 0
     private var aliasRecords: [Digest: AliasTable.Alias] = [:]
     private(set) var saleRecords: [UInt64: [UInt8]] = [:]

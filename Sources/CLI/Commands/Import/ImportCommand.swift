@@ -118,7 +118,7 @@ enum ImportCommand {
             }
             try requireSendable(importer, configuration, imported.layout)
             var options = invocation.sendingOptions(configuration)
-            options.layout = imported.layout
+            (options.layout, options.loaded) = (imported.layout, imported.loaded)
             let sender = ImportSender(configuration, options)
             let destination = try sender.prepare(importer, report: report)
             defer { destination.live.close() }

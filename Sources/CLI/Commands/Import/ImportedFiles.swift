@@ -23,6 +23,7 @@ struct ImportedFiles {
     var answers: ImportAnswers
     /// A digest of the tables' headers, which is the same for the next export of the same system.
     let layout: Digest?
+    let loaded: LoadedState?
 
     /// The files cannot be imported, or not without further options.
     struct Refused: Error, CustomStringConvertible {
@@ -74,8 +75,12 @@ struct ImportedFiles {
             let distinct = Set(headers.map { $0.joined(separator: "\t") })
             layout = Digest(of: Array(distinct.sorted().joined(separator: "\n").utf8))
         }
+        // `rfmd serve` must not hold a copy of the state for as long as it runs.
+        let loaded: LoadedState? = invocation.command == "import" ? LoadedState() : nil
         if let configuration, invocation.importMayReadState(configuration) {
-            environment.earlierOrders = EarlierOrderSearch.lookup(configuration, .terminal) { layout }
+            environment.earlierOrders = EarlierOrderSearch.lookup(configuration, .terminal, keepingIn: loaded) {
+                layout
+            }
         }
         let customers = try invocation.value("customers").map { try DiskFile($0) }
         let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
@@ -140,7 +145,8 @@ struct ImportedFiles {
                     report: importer.report)
             }
             let imported = ImportedFiles(
-                importer: importer, options: options, invocation: answered, answers: answers, layout: layout)
+                importer: importer, options: options, invocation: answered, answers: answers, layout: layout,
+                loaded: loaded)
             if let path = invocation.value("save-mapping") { try MappingFile.save(imported, to: path) }
             return imported
         }

@@ -102,7 +102,13 @@ struct EarlierOrders {
         (isLayoutNew, endOfHistory) = (found.isLayoutNew, found.endOfHistory)
         found.orders.removeAll { !$0.id.hasPrefix(prefixes.order("")) }
         if found.orders.isEmpty { return }
-        found.orders.sort { ($0.time, $0.id) < ($1.time, $1.id) }
+        // Sorting the indexes spares the copying of large values.
+        let unsorted = found.orders
+        let indexes = unsorted.indices.sorted { (left: Int, right: Int) -> Bool in
+            let (first, second) = (unsorted[left].time, unsorted[right].time)
+            return first == second ? unsorted[left].id < unsorted[right].id : first < second
+        }
+        found.orders = indexes.map { unsorted[$0] }
         let people = ledger.customers.map { found.survivor(prefixes.customer($0)) }
         let old = found.orders.enumerated().map { OrderPairing.Item($0.offset, $0.element, tables, prefixes) }
         let new = ledger.orders.indices.filter { ledger.orders[$0].isSale }.map {

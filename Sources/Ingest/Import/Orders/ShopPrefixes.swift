@@ -28,7 +28,7 @@ package struct ShopPrefixes: Sendable, Equatable {
 
     func order(_ id: String) -> String { orderPrefix + id }
 
-    func withoutPrefix(order id: String) -> String { String(id.trimmingPrefix(orderPrefix)) }
+    func withoutPrefix(order id: String) -> String { orderPrefix.isEmpty ? id : String(id.trimmingPrefix(orderPrefix)) }
 
     func customer(_ id: String) -> String { (CustomerIDKind(id) == .emailAddress ? emailPrefix : numberPrefix) + id }
 }

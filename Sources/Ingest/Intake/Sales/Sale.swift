@@ -118,7 +118,8 @@ package struct Sale: Equatable, Sendable {
 extension Sale {
     /// Begins a sale with its first report.
     package init(_ report: SaleReport) {
-        let key = Digest(of: Array("\(report.role) \(report.shop) \(report.id) \(report.occurredAt)".utf8)).low
+        let name = "\(report.role.rawValue) \(report.shop) \(report.id) \(report.occurredAt)"
+        let key = Digest(of: Array(name.utf8)).low
         self.init(key: key, orderID: report.id, updatedAt: report.updatedAt, reports: [report])
     }
 
