@@ -61,7 +61,7 @@ def own_upload_meaning_is_corrected(place: Place) -> None:
                 missing = MISSING | {"is_cancelled": bool(added)}
                 uploads.finish(".row-meaning", state="ready", result=BOOK | {"missing": missing})
                 expect(uploads.current["answers"] == wanted + added, f"the answers are {uploads.current['answers']}")
-            expect(uploads.requests == 3 * ["read?"], "an unconfirmed meaning was saved")
+            expect(uploads.requests == 3 * ["read?conflicts=ask"], "an unconfirmed meaning was saved")
             page.check("form [type=checkbox]")
             page.click(".buttons .primary")
             uploads.finish(".drop", state="sent")
