@@ -75,7 +75,8 @@ final class LiveTopicScan {
         guard events.allSatisfy({ $0.first == 0 }), events.contains(where: { $0.end > 0 }),
             let unread = try? live.brokers.ofIntake.reader().lag(in: partitions, timeout: 0)
         else { return [] }
-        return zip(partitions, requests).map { partition, range in min(range.end, unread[partition]?.lowerBound ?? .max)
+        return zip(partitions, requests).map { partition, range in
+            min(range.end, unread[partition]?.lowerBound ?? .max)
         }
     }
 

@@ -1,8 +1,8 @@
 // Pairs the files' orders with those that rfmd has stored for the same days or numbers.
 //
-// The rule: a row is a stored order if their buyer, number and time agree. If one of these differs, the difference names
-// a question. The first line that fits decides, and docs/import.md ("When a file disagrees with earlier ones") has an
-// example of each question.
+// A row is a stored order if the buyer and the number agree, and a near miss is a question. Without a number, the time
+// and the amount stand for it. The first line that fits decides, and docs/import.md ("When a file disagrees with
+// earlier ones") has an example of each question.
 //
 //     what agrees                 what differs   further condition            result
 //     buyer, number, time, amount                no number, a lone repeat     question `repeated`
