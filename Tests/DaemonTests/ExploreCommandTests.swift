@@ -175,7 +175,7 @@ import Testing
         #expect(refused.status == 1 && refused.errorText.contains("--currency"), "\(refused.errorText)")
         let terminal = #"python3 -uc 'import pty, sys; pty.spawn(sys.argv[1:])' setpriv --pdeathsig KILL"#
         let explorer = try RunningExplorer(
-            "\(terminal) $RFMD explore orders.csv < <(echo chf; sleep 5)", in: folder.url)
+            "\(terminal) $RFMD explore orders.csv < <(echo chf; echo yes; sleep 5)", in: folder.url)
         #expect(try explorer.json("/v1/names")["currency"] as? String == "CHF")
     }
 

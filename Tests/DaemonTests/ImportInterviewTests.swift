@@ -35,7 +35,7 @@ import Testing
         ("utc", "'eur'", "--zone UTC --currency EUR"),
     ])
     func answersAreAcceptedAsPeopleTypeThem(zone: String, currency: String, options: String) throws {
-        let result = try interview(orders, [zone, currency])
+        let result = try interview(orders, [zone, currency, "yes"])
         #expect(result.options == options, "\(result.screen)")
         #expect(result.screen.contains("To skip these questions next time, add \(options)\n"))
     }
@@ -44,7 +44,8 @@ import Testing
     @Test func eachUnknownConsentIsAskedAbout() throws {
         let rows = ["A", "B", "C"].enumerated().map { "\($0 + 1),2025-09-14,k\($0),30.00,\($1)\n" }.joined()
         let result = try interview(
-            "order no,date,customer,total,Newsletter\n" + rows, ["refused", "1", "2"], given: ["currency": "EUR"])
+            "order no,date,customer,total,Newsletter\n" + rows, ["refused", "1", "2", "yes"], given: ["currency": "EUR"]
+        )
         #expect(
             result.options == "--currency EUR --grants 'Newsletter=B' --refusals 'Newsletter=A,Newsletter=C'",
             "\(result.screen)")
@@ -77,6 +78,12 @@ import Testing
         #expect(result.screen.contains("refund    \(refund): 1 row, EUR -4.00"), "\(result.screen)")
     }
 
+    @Test func aPlainTableIsConfirmedToo() throws {
+        let result = try interview(orders, ["UTC", "EUR"])
+        #expect(result.options == nil && result.screen.contains("a row's amount is total"), "\(result.screen)")
+        #expect(result.screen.contains("2 orders of 2 customers, for EUR 39.00 before refunds. Is this right?"))
+    }
+
     @Test func aVendorsExportNeedsNoConfirmation() throws {
         let table =
             "Name,Email,Financial Status,Total,Created at,Lineitem quantity\n#1001,ann@x.de,paid,30.00,2025-09-14,1\n"
@@ -85,14 +92,14 @@ import Testing
     }
 
     @Test func aWrongAnswerIsExplainedAndAskedAgain() throws {
-        let result = try interview(orders, ["Atlantis", "UTC", "", "$", "cad"])
+        let result = try interview(orders, ["Atlantis", "UTC", "", "$", "cad", "yes"])
         #expect(result.options == "--zone UTC --currency CAD")
         #expect(
             result.screen.contains("There is no time zone 'Atlantis'") && result.screen.contains("'$' may be USD or"))
     }
 
     @Test func anEmptyAnswerTakesTheSuggestedZone() throws {
-        let result = try interview(orders, [""], given: ["currency": "EUR", "listen": "127.0.0.1:0"])
+        let result = try interview(orders, ["", "yes"], given: ["currency": "EUR", "listen": "127.0.0.1:0"])
         let zone = try #require(result.screen.firstMatch(of: /\[(.+)\]/)?.1)
         #expect(result.options == "--zone \(zone) --currency EUR")
         #expect(result.screen.contains("add --zone \(zone)\n"))
@@ -105,7 +112,7 @@ import Testing
     @Test(arguments: ["1", "Household Key"]) func aColumnIsChosenByNumberOrName(answer: String) throws {
         let rows = (0..<40).map { "\($0 % 7 + 1),\(31_000 + $0),\($0 + 1).50,2025-09-14 10:\(10 + $0):00\n" }
         let table = "household_key,basket_id,sales_value,transaction_timestamp\n" + rows.joined()
-        let result = try interview(table, [answer, "UTC", "USD"])
+        let result = try interview(table, [answer, "UTC", "USD", "yes"])
         #expect(result.options == "--zone UTC --currency USD --buyer household_key", "\(result.screen)")
         #expect(result.screen.contains("  1  household_key  (such as "))
     }

@@ -37,8 +37,10 @@ struct ImportInterview {
             terminal.show("\(doubt.message)\n")
             return ask(question)
         }
-        let tables = importer.meanings.filter { !$0.columns.isEmpty || !$0.unreadSums.isEmpty }
-        guard let first = tables.first, !importer.hasKnownLayout else { return [:] }
+        guard let first = importer.meanings.first, !importer.hasKnownLayout else { return [:] }
+        // A further table without values or numbers, such as one of refunds, has nothing to correct.
+        let further = importer.meanings.dropFirst().filter { !$0.columns.isEmpty || !$0.unreadSums.isEmpty }
+        let tables: [TableMeaning] = [first] + further
         for table in tables { terminal.show("\(table.name): a row's amount is \(table.amount)\n\(table.text)") }
         let columns = tables.flatMap { table in table.columns.map { (table: table, column: $0) } }
         let actions = [("yes", "go on"), ("amount", "use other columns"), ("order", "group the rows differently")]
