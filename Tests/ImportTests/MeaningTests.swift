@@ -118,6 +118,12 @@ import Testing
         #expect(try orders(text) == ["ann 30.00", "bo 20.00 -5.00"])
     }
 
+    @Test(arguments: [("Dr 20.00", "Cr 5.00"), ("Dr. 20.00", "Cr.5.00"), ("20.00DR", "5.00CR")])
+    func aMarkMayLeadOrTouchItsAmount(sale: String, refund: String) throws {
+        let rows = "1,2025-03-14,dr17,\(sale)\n2,2025-03-15,17cr,\(sale)\n3,2025-03-16,17cr,\(refund)\n"
+        #expect(try orders("Invoice,Date,Customer,Total\n" + rows) == ["dr17 20.00", "17cr 20.00 -5.00"])
+    }
+
     @Test func aRefundMayBeStatedInWords() throws {
         let text =
             "Order,Date,Customer,Total,Refunded\n1,2025-03-14,ann,30.00,not refunded\n2,2025-03-15,bo,9.00,refunded\n"
