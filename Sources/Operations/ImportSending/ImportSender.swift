@@ -148,6 +148,8 @@ package struct ImportSender {
         -> Int
     {
         let (topic, erased) = (destination.topic, importer.erasedCounts)
+        // The copy is still in memory if nothing was compared.
+        options.loaded?.shard = nil
         progress.update(.sending, rows: 0)
         progress.end()
         if options.fitsFirst {
