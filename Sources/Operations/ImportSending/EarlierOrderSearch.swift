@@ -60,6 +60,8 @@ package struct EarlierOrderSearch {
         found.isLayoutNew = ofLayout?.isNew == true
         found.loadFiles = { try? store.files(of: layout ?? .zero, in: period ?? 0...0) }
         found.exportTimes = (try? store.exportTimes()) ?? [:]
+        // Reading it for each order would copy the whole configuration.
+        let baseCurrency = configuration.version.money.currency
         try shards.forEachShard(keepingIn: loaded) { shard throws(TextFailure) in
             let engine = shard.engine
             if let end = engine.endOfHistory { found.endOfHistory = max(end, found.endOfHistory ?? .min) }
@@ -79,7 +81,7 @@ package struct EarlierOrderSearch {
                     var earlier = EarlierOrder(
                         id: id, customer: customer, time: order.time, updatedAt: order.importedAt ?? order.time,
                         amount: order.amount, returned: order.returned,
-                        currency: order.currency ?? configuration.version.money.currency)
+                        currency: order.currency ?? baseCurrency)
                     earlier.isLive = order.importedAt == nil
                     earlier.isCancelled = order.isCancelled
                     earlier.isOfLayout = ofLayout?.contains(id) == true

@@ -86,7 +86,8 @@ struct ImportOwnerRegistration {
                 // can be overwritten.
                 let known = try knownSales(for: importer)
                 importer.enterSales(in: known)
-                for (_, sale) in known.repeated.sorted(by: { $0.key < $1.key }) {
+                for index in known.repeated.keys.sorted() {
+                    guard let sale = known.repeated[index] else { continue }
                     try write(IntakeStateRecord.sale(key: sale.key, value: sale.value).key, sale.value)
                 }
                 for (key, sale) in known.sales.takeChanges() {

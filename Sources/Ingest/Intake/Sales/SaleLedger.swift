@@ -266,10 +266,12 @@ package final class SaleLedger {
 
     /// Loads a stored sale, or its tombstone. An expired sale is deleted instead.
     package func load(_ value: [UInt8]?, as key: UInt64, isExpired: Bool = false) {
-        let sale = isExpired ? nil : value.flatMap { Sale(key: key, encoded: $0) }
-        hold(loadsNotes || sale?.reports[0].isNote != true ? sale : nil, as: key)
         // Until the topic is compacted, an expired record can be followed by a newer one, which must not be deleted.
         unsaved[key] = isExpired && value != nil ? .some(nil) : .none
+        // An import writes an unchanged sale again, so that it expires later.
+        if !isExpired && value == stored[key] { return }
+        let sale = isExpired ? nil : value.flatMap { Sale(key: key, encoded: $0) }
+        hold(loadsNotes || sale?.reports[0].isNote != true ? sale : nil, as: key)
     }
 
     /// Removes and returns up to `limit` changes. The value of a deleted sale is nil.
