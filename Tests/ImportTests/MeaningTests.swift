@@ -241,6 +241,16 @@ import Testing
         #expect(refusal?.message.hasPrefix("every file is left out") == true)
     }
 
+    @Test(arguments: [
+        ("c1, c1", "c1"), (", c1", "c1"), ("c1, ", "c1"), ("c1, c2", "c1, c2"), ("lee, lee", "lee, lee"),
+    ])
+    func aSplitPaymentKeepsItsCustomer(cell: String, customer: String) throws {
+        let text = "Order,Date,Customer,Total\n1,2025-03-14,c1,30.00\n2,2025-03-15,\"\(cell)\",9.00\n"
+        #expect(try orders(text) == ["c1 30.00", "\(customer) 9.00"])
+        let kinds = try read(text).warnings.map(\.kind)
+        #expect(kinds.contains(.joined) == (cell == "c1, c2"))
+    }
+
     @Test func aRowCounterHidesNoItems() throws {
         let rows = (2...7).map { "\($0),P\($0),C\($0 / 2),\($0).00,2025-03-2\($0 / 2)\n" }.joined()
         let text = "ID,Product,Customer,Amount,Date\n" + rows

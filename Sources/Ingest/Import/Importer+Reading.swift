@@ -52,6 +52,10 @@ extension Importer {
         if let text = singleCustomerWarning { all.append(Doubt(.buyer, text)) }
         if let text = analyticsWarning { all.append(Doubt(.names, text)) }
         if isSuspect && (lent == nil || lent != choices.columns[.buyer]) { all.append(Doubt(.buyer, warning)) }
+        if let id = ledger.customers.first(where: { (CustomerText.joinedIDs($0)?.count ?? 0) > 1 }) {
+            let text = "A cell with several ids, such as '\(id)', counts as a further customer. Keep only one id in it."
+            all.append(Doubt(.joined, text))
+        }
         return all + meaningDoubts
     }
 

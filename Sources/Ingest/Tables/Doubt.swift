@@ -4,7 +4,7 @@ package struct Doubt: Equatable, Sendable {
     /// The page's catalogues have each kind under `doubt.KIND`.
     package enum Kind: String, Sendable {
         case discount, quantity, refunded, percent, missed, overlap, buyer, names, meaning, grouping, other
-        case customers, unread
+        case customers, unread, joined
     }
 
     package let kind: Kind

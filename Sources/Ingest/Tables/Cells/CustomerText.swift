@@ -11,7 +11,9 @@ package enum CustomerText {
         }
         // A till such as Square separates the customers of a split payment, even if there are none.
         if bytes.allSatisfy({ " ,;:|/+&".utf8.contains($0) }) { return nil }
-        var text = IDSpelling.customer(String(decoding: bytes, as: UTF8.self), isPhone: isPhone)
+        var text = String(decoding: bytes, as: UTF8.self)
+        if let ids = joinedIDs(text), Set(ids).count == 1 { text = ids[0] }
+        text = IDSpelling.customer(text, isPhone: isPhone)
         // A spreadsheet may have turned a guest's 0 into 0.0, and WooCommerce anonymises a number as +00 000 0000.
         if text.utf8.allSatisfy({ "0 +-()/.".utf8.contains($0) }) && bytes.contains(0x30) { return nil }
         if text.withUTF8({ UnsafeRawBufferPointer.isPlaceholderAddress(UnsafeRawBufferPointer($0)) }) { return nil }
@@ -27,6 +29,16 @@ package enum CustomerText {
     package static func identifier(_ text: String) -> String? {
         var text = text
         return text.withUTF8 { identifier(UnsafeRawBufferPointer($0)) }
+    }
+
+    /// Returns the ids in a split payment's cell, such as `C1, C2` or `, C1`. Returns nil for any other text, such as
+    /// `Lee, Ann` or `100,100`.
+    package static func joinedIDs(_ text: String) -> [String]? {
+        guard text.utf8.contains(0x2C) else { return nil }
+        let words: [Substring] = text.split(separator: " ")
+        guard words.dropLast().allSatisfy({ $0.hasSuffix(",") }) else { return nil }
+        let ids: [String] = words.filter { $0 != "," }.map { String($0.hasSuffix(",") ? $0.dropLast() : $0) }
+        return ids.allSatisfy({ $0.contains(where: \.isNumber) && !$0.utf8.contains(0x2C) }) ? ids : nil
     }
 
     /// Returns whether the text is a placeholder email address, such as `deleted@site.invalid`.
