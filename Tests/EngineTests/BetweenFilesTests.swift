@@ -171,6 +171,14 @@ private final class FileShop {
         #expect(try shop.upload([("ann", 9), ("dan", 13)], on: 14).filter { !$0.contains("pace") } == winBackOfBen)
     }
 
+    @Test(arguments: [Edition.third, .fourth])
+    func anEmptyShardContinuesTheShopsHistorySinceTheFourthEdition(edition: Edition) throws {
+        let shop = try FileShop(edition: edition)
+        shop.engine.beginImport(isAnnounced: true, after: noon(20))
+        let expected: Int64? = edition == .fourth ? noon(6) : nil
+        #expect(shop.engine.imports.announcesSince == expected)
+    }
+
     @Test func aTagThatDoesNotReadSilenceFollowsTheClock() throws {
         let tags = [TagSource(name: "sale", rule: "today >= 2026-01-15"), TagSource(name: "away", rule: "recency > 3")]
         let shop = try FileShop(tags: tags)

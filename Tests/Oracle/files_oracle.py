@@ -18,7 +18,7 @@ def end_of_file(times):
 
 
 class FilesOracle(PlaybookOracle):
-    """It has the wall clock, which `advance_all` moves. The shop's first record is an import.
+    """It has the wall clock, which `advance_all` moves.
 
     The caller names the tags that do not depend on silence, and the playbooks that are win-backs."""
 
@@ -43,6 +43,23 @@ class FilesOracle(PlaybookOracle):
         self.reached["stray order"] += any(order.time > end for order in orders)
         # The first file leaves everybody as they are on its last day, without a grace period for earlier rungs.
         self.known_until = known_before or end
+        self._apply_file(orders, announces, known_before)
+        end = max(self.known_until, end)
+        if self.known_until < self.clock - OLD_SILENCE < end and announces:
+            # This finds the silence that is too old for a win-back.
+            self.known_until, count = self.clock - OLD_SILENCE, self.reached["no trigger: old silence"]
+            self._decide_everybody(is_silent=False)
+            self.reached["old silence in a fresh file"] += self.reached["no trigger: old silence"] - count
+        self.known_until = end
+        self.reached["later file in silence"] += known_before is not None and not announces
+        self._decide_everybody(is_silent=not announces)
+
+    def read_file_beside_live_orders(self, orders, announces):
+        """The time goes on, and the file continues the latest order of the whole shop."""
+        times = [order.time for customer in self.customers.values() for order in customer.orders.values()]
+        self._apply_file(orders, announces, max(times))
+
+    def _apply_file(self, orders, announces, known_before):
         self.is_reading_file = True
         for order in sorted(orders, key=lambda order: order.time):
             customer = self.customers.get(order.customer_id)
@@ -53,15 +70,7 @@ class FilesOracle(PlaybookOracle):
             self.reached["silent old order"] += is_history
             if len(self.decisions) > count and announces and order.time < known_before:
                 self.reached["announced change of a known order" if is_known else "announced late order"] += 1
-        end = max(self.known_until, end)
-        if self.known_until < self.clock - OLD_SILENCE < end and announces:
-            # This finds the silence that is too old for a win-back.
-            self.known_until, count = self.clock - OLD_SILENCE, self.reached["no trigger: old silence"]
-            self._decide_everybody(is_silent=False)
-            self.reached["old silence in a fresh file"] += self.reached["no trigger: old silence"] - count
-        self.known_until, self.is_reading_file = end, False
-        self.reached["later file in silence"] += known_before is not None and not announces
-        self._decide_everybody(is_silent=not announces)
+        self.is_reading_file = False
 
     def resume(self):
         self.known_until, self.is_resuming = None, True

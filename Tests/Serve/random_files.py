@@ -121,7 +121,7 @@ class Story:
         self.sent |= {row[0]: row for row in rows}
         return choose.sample(rows, len(rows))
 
-    def send_file(self, rows: list[tuple], announces: bool) -> None:
+    def send_file(self, rows: list[tuple], announces: bool, is_live: bool = False) -> None:
         command = self.till.export(rows, self.end, announces)
         if self.kills and announces:
             self.kill_during(command)
@@ -130,7 +130,8 @@ class Story:
             "type": "order", "event_id": f"{order}@{max(self.end, at)}000", "order_id": order, "customer_id": name,
             "occurred_at": instant(at), "updated_at": instant(max(self.end, at)), "amount": str(total),
             "status": "counts" if status == "paid" else "gone"} for order, name, at, total, status in rows]
-        self.oracle.read_file([self.oracle.read(json.dumps(order)) for order in orders], announces)
+        read_file = self.oracle.read_file_beside_live_orders if is_live else self.oracle.read_file
+        read_file([self.oracle.read(json.dumps(order)) for order in orders], announces)
 
     def kill_during(self, command: str) -> None:
         """The kill comes soon after the file has reached the intake or the shards, or has caused an event."""
@@ -189,6 +190,22 @@ def test_every_event_equals_the_oracles(shop: Shop) -> None:
 
 def test_kills_and_repeated_imports_change_no_event(shop: Shop) -> None:
     Story(shop, 2 * SEED + 1, kills=True).run()
+
+
+def test_a_file_continues_the_live_orders_of_all_shards(shop: Shop) -> None:
+    """Some shards have no order, and the latest one of another is ten days older than the shop's."""
+    story = Story(shop, SEED, kills=False)
+    rows = story.next_rows(30)
+    for name, days in (CUSTOMERS[0], 10), (CUSTOMERS[1], 0):
+        story.go_to(story.end - days * DAY + 8 * HOUR)
+        story.send_live([purchase(name, story.now)])
+        story.check()
+    story.go_to(story.now + 2 * HOUR)
+    story.send_file(rows, announces=True, is_live=True)
+    story.check()
+    story.go_to(story.now + DAY)
+    story.check()
+    expect([case for case in ("silent old order", "announced late order") if not story.oracle.reached[case]], [])
 
 
 def test_a_recount_and_overlapping_imports_change_no_event(shop: Shop) -> None:
