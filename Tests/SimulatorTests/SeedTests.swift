@@ -131,6 +131,12 @@ import Testing
         }
     }
 
+    /// An erased id returns before the backup, and an order with an earlier date arrives after it.
+    @Test func anUndoKeepsAReturnFromBeforeTheFile() {
+        let outcome = Simulation.run(993_004_760)
+        #expect(outcome.passed && outcome.statistics.restores > 0, "\(outcome.violations)")
+    }
+
     /// Most waivers concern restores, whose runs are too few to show in the share of all runs.
     @Test func waiversLeaveEnoughOfTheRestoresChecked() {
         var all = Statistics()

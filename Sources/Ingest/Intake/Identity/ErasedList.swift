@@ -154,10 +154,14 @@ package struct ErasedList: Sendable {
     }
 
     /// Forgets the returns that `older` lacks, and that were found at these offsets of a topic with one partition.
+    /// A return that `older` has gets its time back, which an order with an earlier date may have changed since.
     package mutating func forgetReturns(at offsets: Range<Int64>, of topic: String, since older: ErasedList) {
-        for (id, var erasure) in erasures where erasure.returnedAt != older.erasures[id]?.returnedAt {
-            guard let offset = erasure.offsetsAtReturn[topic]?.first, offsets.contains(offset) else { continue }
-            (erasure.returnedAt, erasure.offsetsAtReturn, erasure.latestReadAtReturn) = (nil, [:], nil)
+        for (id, var erasure) in erasures {
+            if let saved = older.erasures[id], saved.count == erasure.count, saved.returnedAt != nil {
+                erasure.returnedAt = saved.returnedAt
+            } else if let offset = erasure.offsetsAtReturn[topic]?.first, offsets.contains(offset) {
+                (erasure.returnedAt, erasure.offsetsAtReturn, erasure.latestReadAtReturn) = (nil, [:], nil)
+            }
             erasures[id] = erasure
         }
     }
