@@ -137,6 +137,12 @@ import Testing
         #expect(outcome.passed && outcome.statistics.restores > 0, "\(outcome.violations)")
     }
 
+    /// A repeated request to erase an id is in flight at the backup, and the id then returns with a live order.
+    @Test func anUndoDoesNotAnnounceARepeatedErasure() {
+        let outcome = Simulation.run(993_003_230)
+        #expect(outcome.passed && outcome.statistics.restores > 0, "\(outcome.violations)")
+    }
+
     /// Most waivers concern restores, whose runs are too few to show in the share of all runs.
     @Test func waiversLeaveEnoughOfTheRestoresChecked() {
         var all = Statistics()

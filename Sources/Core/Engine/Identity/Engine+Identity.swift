@@ -13,7 +13,9 @@ extension Engine {
     /// set. If the engine has no clock yet, `announcedAt` is also used as the event's time. The event is suppressed
     /// while the state is being rebuilt, but not for backfill.
     package func erase(_ id: UnsafeRawBufferPointer, at time: Int64?, announcedAt: Int64?, mute: Mute) {
-        recreateIfLost(id)
+        // A repeated request found no customer the first time. What an undo knows of the id is about a later return.
+        let isRepeatedInUndo = announcedAt == nil && catchUp?.undoesImports == true && !awaitsImport(id)
+        if !isRepeatedInUndo { recreateIfLost(id) }
         // A recount begins with the erasures that the old state had not announced. They must not move the clock past
         // the records to come.
         let isAhead = isRecounting && gapEnd != nil && !hasCustomer(id)
