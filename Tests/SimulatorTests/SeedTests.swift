@@ -184,7 +184,8 @@ import Testing
 
     /// Swift seeds its hashing differently in each process, so this detects any dependence on hash order.
     @Test func aSeedProducesTheSameRunInEveryProcess() throws {
-        for seed in 1...5 {
+        // The last seed takes back an import in three shards.
+        for seed in [1, 2, 3, 4, 5, 993_003_230] {
             let runs = try (0...1).map { _ in try Command.run(Self.program(), ["--seed", "\(seed)"]) }
             #expect(runs[0].status == 0 && runs[0].output == runs[1].output, "seed \(seed)")
             #expect(runs[0].outputText.hasSuffix("1 passed, 0 failed\n"))

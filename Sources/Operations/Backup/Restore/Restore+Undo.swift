@@ -48,7 +48,7 @@ extension Restore {
             let batch = record.value?.withUnsafeBytes { JournalRecord($0) }
             next[shard] = batch?.offsets[topics.events]
         }
-        for (shard, offset) in next {
+        for (shard, offset) in next.sorted(by: { $0.key < $1.key }) {
             let events = TopicPartition(topic: topics.events, partition: shard)
             if try cluster.first(in: events, from: offset, where: { $0.has(header: "rfm-backfill") }) != nil {
                 return false
