@@ -124,6 +124,13 @@ import Testing
         #expect(try orders("Invoice,Date,Customer,Total\n" + rows) == ["dr17 20.00", "17cr 20.00 -5.00"])
     }
 
+    @Test(arguments: ["30.00", "30 Dr"], ["12", "12.01"]) func anIDKeepsItsMark(total: String, id: String) throws {
+        let rows = "7 DR,2025-03-14,\(id) DR,\(total)\n7 CR,2025-03-15,\(id) CR,\(total)\n"
+        let text = "Invoice No,Date,Customer ID,Total\n" + rows
+        #expect(try orders(text) == ["\(id) DR 30.00", "\(id) CR 30.00"])
+        #expect(try read(text).summary.contains("such as 7 DR"))
+    }
+
     @Test func aRefundMayBeStatedInWords() throws {
         let text =
             "Order,Date,Customer,Total,Refunded\n1,2025-03-14,ann,30.00,not refunded\n2,2025-03-15,bo,9.00,refunded\n"

@@ -90,12 +90,26 @@ package final class Table {
         try profile()
     }
 
-    /// Applies answers such as `Total=Cr=refund`, which decide the signs of a ledger's amounts.
-    func chooseSides(_ stated: StatedMeanings) throws(Refusal) {
+    /// Gives signs to a ledger's amounts, which answers such as `Total=Cr=refund` may decide. Ids keep their marks.
+    func chooseSides(_ choices: ImportChoices) throws(Refusal) {
+        guard let sides, !sides.markedColumns.isEmpty else { return }
+        let stated = StatedMeanings(self, choices)
         for column in stated.columns where stated.of("*", in: column) == nil {
-            sides?.isCreditPositive[column] = stated.of("Cr", in: column).map { $0 == .sale }
+            sides.isCreditPositive[column] = stated.of("Cr", in: column).map { $0 == .sale }
         }
-        if sides?.isCreditPositive.isEmpty == false { try profile() }
+        let finder = ColumnFinder(table: self, choices: choices, refusals: Refusals())
+        let (key, customers) = (finder.orderNumbers(time: nil).key, finder.customers())
+        let chosen: [Int?] = [choices.column(.amount, in: self), choices.column(.refunded, in: self)]
+        let summed: [Int] = choices.sum(in: self)?.columns ?? []
+        let money: [Int] = sides.markedColumns.filter { column in
+            guard column < columns.count else { return false }
+            if chosen.contains(column) || summed.contains(column) { return true }
+            let isNamed = columns[column].hasAny([.money, .net, .tax, .discount, .shipping, .returned, .otherAmount])
+            let mayBeID = column == key || customers.contains(column) || columns[column].has(.number)
+            return mayBeID ? isNamed && sides.hasCents(column) : isNamed || sides.hasCents(column)
+        }
+        sides.convert(money, below: headerRow)
+        if !money.isEmpty { try profile() }
     }
 
     private func profile() throws(Refusal) {

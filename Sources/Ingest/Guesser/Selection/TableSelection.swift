@@ -39,7 +39,7 @@ package struct TableSelection {
     }
 
     private mutating func markRefundsAndCancellations(isAlone: Bool) throws(Refusal) {
-        for table in files.joined() { try table.chooseSides(StatedMeanings(table, choices)) }
+        for table in files.joined() { try table.chooseSides(choices) }
         for table in files.joined() { replace(table, with: try AccountRows.marking(table, choices)) }
         for table in files.joined() { replace(table, with: try AnalyticsExport.marking(table, choices)) }
         for table in files.joined() where !(table.rows is AccountRows) && table.analytics == nil {

@@ -112,8 +112,7 @@ extension Importer {
     private func checkMarkedTotal(_ parsed: ParsedTable) -> Doubt? {
         let table = parsed.table
         let marked = table.columns.indices.first { column in
-            let mark: String = table.profiles[column].example.lowercased().filter(\.isLetter)
-            return table.columns[column].has(.total) && ["dr", "cr"].contains(mark)
+            table.columns[column].has(.total) && LedgerSides.isMarked(table.profiles[column].example)
         }
         guard choices.columns[.amount] == nil, let marked, case .column(let amount) = parsed.columns.amount,
             amount != marked
