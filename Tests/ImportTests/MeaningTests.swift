@@ -131,6 +131,30 @@ import Testing
         #expect(try read(text).summary.contains("such as 7 DR"))
     }
 
+    @Test func aDayBooksColumnsAreReportedAsTheyAreRead() throws {
+        let text = """
+            Date,Particulars,Vch Type,Vch No.,Debit Amount,Credit Amount
+            ,,,,Inwards Qty,Outwards Qty
+            2025-03-14,ann,Sales,1,30.00,
+            2025-03-15,bo,Sales,2,20.00,
+            2025-03-15,cy,Sales,3,7.00,
+            2025-03-16,bo,Credit Note,1,,5.00
+            2025-03-16,mill,Purchase,1,,700.00
+            2025-03-17,(cancelled),Sales,4,,
+            """
+        let meanings = ["Vch Type=Sales=sale", "Vch Type=Credit Note=refund", "Vch Type=Purchase=nothing"]
+        let importer = try read(text, meanings, [.buyer: "Particulars", .amount: "Debit Amount"])
+        let summary = importer.summary
+        #expect(summary.contains("EUR 57.00, of which 5.00 was refunded"))
+        #expect(summary.split(separator: "\n").count(where: { $0.hasPrefix("  status ") }) == 1)
+        #expect(summary.contains("such as 30.00") && !summary.contains("not read"))
+    }
+
+    @Test func everyPartOfASumIsReportedAsChosen() throws {
+        let importer = try read("Date,Customer,Net,Tax\n2025-03-14,ann,30.00,6.00\n", [], [.amount: "Net + Tax"])
+        #expect(importer.summary.contains("such as 6.00; chosen with --amount"))
+    }
+
     @Test func aRefundMayBeStatedInWords() throws {
         let text =
             "Order,Date,Customer,Total,Refunded\n1,2025-03-14,ann,30.00,not refunded\n2,2025-03-15,bo,9.00,refunded\n"

@@ -36,6 +36,7 @@ extension Importer {
         for role in ImportChoices.Role.allCases {
             if let column = choices.column(role, in: table) { reasons[column] = "chosen with --\(role.rawValue)" }
         }
+        for column in columns.amount.columns where columns.hasStatedSum { reasons[column] = "chosen with --amount" }
         if let column = columns.salesOptionColumn { reasons[column] = "it contains the statuses listed in --sales" }
         let contacts = contactColumns(parsed)
         func add(_ role: String, _ column: Int?, _ notes: String...) {
@@ -43,9 +44,11 @@ extension Importer {
             guard let column, !table.columns[column].text.isEmpty || table.profiles[column].filledRows > 0 else {
                 return
             }
-            let example =
-                contacts.contains(column)
-                ? "contact details, not shown" : "such as \(table.profiles[column].example.prefix(32))"
+            // A second line of the header, such as Tally's `Inwards Qty`, is no example of an amount.
+            let row =
+                columns.amounts.contains(column) ? table.sample.first(where: { $0[column].amountShape != nil }) : nil
+            let value: String = row?[column] ?? table.profiles[column].example
+            let example = contacts.contains(column) ? "contact details, not shown" : "such as \(value.prefix(32))"
             lines.append((role, column, ([example] + notes.filter { !$0.isEmpty }).joined(separator: "; ")))
         }
         func addWithReason(_ role: String, _ column: Int?, _ note: String = "") {
@@ -116,7 +119,13 @@ extension Importer {
             addWithReason(
                 "status", column, columns.deliveryStatuses.contains(column) ? "only for cancellations and returns" : "")
         }
-        add("status", (table.rows as? AccountRows)?.spendingColumn, "it tells sales from spending")
+        let account = table.rows as? AccountRows
+        if let column = account?.spendingColumn, !columns.statuses.contains(column) {
+            add("status", column, "it tells sales from spending")
+        }
+        if let column = account?.flow.amounts?.spending, column != account?.spendingColumn {
+            lines.append(("refund", column, "read only in the rows that are refunds"))
+        }
         for column in StatedMeanings(table, choices).columns where !lines.contains(where: { $0.column == column }) {
             add("status", column, "named in --meaning")
         }

@@ -43,6 +43,9 @@ extension ColumnFinder {
             return column != ledgerColumn && hasValue(column, among: values)
         }
         let nonSalesColumn = columnsWithNonSales.contains { names[$0].has(.status) } ? nil : columnsWithNonSales.first
+        let chosenColumns = ImportChoices.Role.allCases.filter { $0 != .refunded }.compactMap {
+            choices.column($0, in: table)
+        }
         for column in candidates where column != columns.salesOptionColumn && !profiles[column].isTime {
             if column == ledgerColumn {
                 readLedgerColumn(column, &columns)
@@ -59,6 +62,8 @@ extension ColumnFinder {
                 columns.reasons[column] = "it contains the statuses listed in --no-sales"
                 continue
             }
+            // Tally writes `(cancelled)` in the place of the buyer, which does not make statuses of the other buyers.
+            if chosenColumns.contains(column) { continue }
             if names[column].hasAny([.shipping, .otherParty, .incidental, .customer, .tax]) { continue }
             if names[column].has(.item) && !isItemStatus(column) || names[column].normalised.contains("fulfil") {
                 continue
