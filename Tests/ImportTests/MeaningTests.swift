@@ -155,6 +155,13 @@ import Testing
         #expect(importer.summary.contains("such as 6.00; chosen with --amount"))
     }
 
+    @Test func aMeaningWithoutARowIsReported() throws {
+        let summary = try read(book, answers + ["Customer=Nan=nothing"]).summary
+        #expect(summary.contains("No row matches --meaning 'Customer=Nan=nothing'\n"))
+        let quiet = try read(book, answers + ["Customer=MILL=nothing", "Vch Type=Journal=nothing"]).summary
+        #expect(!quiet.contains("No row matches"))
+    }
+
     @Test func aRefundMayBeStatedInWords() throws {
         let text =
             "Order,Date,Customer,Total,Refunded\n1,2025-03-14,ann,30.00,not refunded\n2,2025-03-15,bo,9.00,refunded\n"

@@ -15,6 +15,7 @@ extension Importer {
         for index in tables.indices {
             text += describe(tables[index], usesTopics: usesTopics) + meanings[index].text + "\n"
         }
+        for entry in unmatchedMeanings { text += "No row matches --meaning \(entry.shellQuoted)\n" }
         text += customerColumnsSection
         if tables.isEmpty { return (text + portraitsSection).sanitised }
         text +=

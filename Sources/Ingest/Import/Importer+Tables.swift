@@ -53,6 +53,7 @@ extension Importer {
         }
         try refusals.throwIfAny()
         try choices.checkMeanings(against: selection.saleTables)
+        unmatchedMeanings = try choices.unmatchedMeanings(in: selection.saleTables)
         for (index, file) in files.enumerated() {
             for table in byFile[index] where !table.listsRefunds {
                 let finder = ColumnFinder(table: table, choices: choices, refusals: refusals)

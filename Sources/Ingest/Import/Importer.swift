@@ -129,6 +129,8 @@ package final class Importer {
     package private(set) var meanings: [TableMeaning] = []
     /// The doubts about that meaning. A person is asked, and a script is warned.
     package private(set) var meaningDoubts: [Doubt] = []
+    /// The values of `--meaning` that match no row.
+    var unmatchedMeanings: [String] = []
     let zone: ZoneTable?
     let refusals = Refusals()
     private(set) var knownCustomers = KnownCustomers()

@@ -53,6 +53,8 @@ package struct ImportChoices: Sendable {
     package private(set) var consentValues: [String: ConsentMeaning] = [:]
     /// What the user says that values mean for their rows, by `subject(ofMeaning:)`.
     var meanings: [String: RowMeaning] = [:]
+    /// The same entries as they were typed.
+    var typedMeanings: [String: String] = [:]
 
     /// The value of `--order` that makes one order of a customer's rows of one day.
     package static let customerDay = "customer-day"

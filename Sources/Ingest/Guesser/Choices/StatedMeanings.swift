@@ -40,6 +40,7 @@ extension ImportChoices {
                     + "The meanings are sale, refund, refunded and nothing")
         }
         meanings[subject] = meaning
+        typedMeanings[subject] = entry
     }
 
     /// Returns the `COLUMN=VALUE` of a value of `--meaning`, in the form in which it is compared.
@@ -59,6 +60,20 @@ extension ImportChoices {
             let (column, all) = (subject.prefix { $0 != "=" }, names.joined(separator: ", "))
             throw Refusal("--meaning: no table of orders has a column '\(column)'. The columns are \(all)")
         }
+    }
+
+    /// Returns the values of `--meaning` that match no row, and so may be mistyped.
+    package func unmatchedMeanings(in tables: [Table]) throws(Refusal) -> [String] {
+        var unmatched = typedMeanings
+        for table in tables {
+            let stated = StatedMeanings(table, self)
+            for column in stated.columns {
+                for value in try stated.plausibleValues(in: column, of: table) {
+                    unmatched[Self.key("\(table.uniqueName(of: column))=") + value] = nil
+                }
+            }
+        }
+        return unmatched.values.sorted()
     }
 }
 
@@ -81,12 +96,31 @@ package struct StatedMeanings {
         kinds = columns.filter { table.givesKindOfEntry($0) }
     }
 
-    /// The value `0` stands for zero in any form, and `*` for all other filled cells.
     package func of(_ value: String, in column: Int) -> RowMeaning? {
+        statedValue(for: value, in: column).flatMap { byColumn[column]?[$0] }
+    }
+
+    /// The value `0` stands for zero in any form, and `*` for all other filled cells.
+    private func statedValue(for cell: String, in column: Int) -> String? {
         guard let values = byColumn[column] else { return nil }
-        if let meaning = values[ImportChoices.key(value)] { return meaning }
-        if let zero = values["0"], value.amountShape?.isNonzero == false { return zero }
-        return value.isEmpty ? nil : values["*"]
+        let key = ImportChoices.key(cell)
+        if values[key] != nil { return key }
+        if values["0"] != nil, cell.amountShape?.isNonzero == false { return "0" }
+        return cell.isEmpty ? nil : "*"
+    }
+
+    /// Returns the stated values that a row has, or that no row needs to have.
+    fileprivate func plausibleValues(in column: Int, of table: Table) throws(Refusal) -> Set<String> {
+        let all = Set(byColumn[column, default: [:]].keys)
+        // A day book's mapping lists every kind of entry, and a mistyped kind that counts leads to a question.
+        if namesSales(in: column) { return all }
+        var missing = all.subtracting(["*", "cr"])
+        // The profile has neither the rows of spending nor all values of a long column.
+        try table.rewind()
+        while !missing.isEmpty, let row = try table.rows.next() {
+            if let value = statedValue(for: row.text(column), in: column) { missing.remove(value) }
+        }
+        return all.subtracting(missing)
     }
 
     package func of(_ row: Row, _ column: Int) -> RowMeaning? {
