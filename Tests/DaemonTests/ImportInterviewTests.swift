@@ -78,6 +78,24 @@ import Testing
         #expect(result.screen.contains("refund    \(refund): 1 row, EUR -4.00"), "\(result.screen)")
     }
 
+    @Test func aMistypedSumIsAskedForAgain() throws {
+        let table = "order no,date,customer,Net,Tax\n1,2025-09-14,ann,30.00,6.00\n"
+        let result = try interview(
+            table, ["amount", "Net + Tx", "Net + Tax", "yes"], given: ["currency": "EUR", "amount": "Net"])
+        #expect(result.screen.contains("no column 'Tx' for --amount; did you mean 'Tax'?"), "\(result.screen)")
+        #expect(result.options != nil && result.screen.contains("for EUR 36.00"), "\(result.screen)")
+    }
+
+    @Test func aCorrectionThatFailsKeepsTheOtherAnswers() throws {
+        let result = try interview(orders, ["UTC", "EUR", "amount", "customer", "total", "amount", "customer", "yes"])
+        #expect(result.options == "--zone UTC --currency EUR --amount total", "\(result.screen)")
+    }
+
+    @Test func aDoubtWithoutAQuestionPrecedesTheConfirmation() throws {
+        let table = "Order,Date,Customer,Total\n1,2025-03-14,c1,30.00\n2,2025-03-15,\"c1, c2\",9.00\n"
+        #expect(try interview(table, [], given: ["currency": "EUR"]).screen.contains("Warning: "))
+    }
+
     @Test func aPlainTableIsConfirmedToo() throws {
         let result = try interview(orders, ["UTC", "EUR"])
         #expect(result.options == nil && result.screen.contains("a row's amount is total"), "\(result.screen)")

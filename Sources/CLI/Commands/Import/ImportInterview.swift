@@ -42,6 +42,7 @@ struct ImportInterview {
         let further = importer.meanings.dropFirst().filter { !$0.columns.isEmpty || !$0.unreadSums.isEmpty }
         let tables: [TableMeaning] = [first] + further
         for table in tables { terminal.show("\(table.name): a row's amount is \(table.amount)\n\(table.text)") }
+        for doubt in importer.warnings { terminal.show("Warning: \(doubt.message)\n") }
         let columns = tables.flatMap { table in table.columns.map { (table: table, column: $0) } }
         let actions = [("yes", "go on"), ("amount", "use other columns"), ("order", "group the rows differently")]
         let changes = columns.map { ($0.column.name, "change what a value in \($0.table.name) means") }
@@ -51,7 +52,9 @@ struct ImportInterview {
         switch action {
         case 0: return [:]
         case 1:
-            let sum = terminal.ask("A column, or a sum such as Net + Tax - Discount:", suggestion: nil) { _ in nil }
+            let sum = terminal.ask("A column, or a sum such as Net + Tax - Discount:", suggestion: nil) {
+                importer.problem(withAmount: $0)
+            }
             return sum.map { ["amount": $0] }
         case 2: return ask(.grouping(in: first.name))
         default:

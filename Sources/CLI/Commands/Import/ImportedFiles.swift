@@ -100,6 +100,7 @@ struct ImportedFiles {
             (answers, confirms) = (try ImportAnswers(invocation, saved: earlier), false)
             return true
         }
+        var beforeCorrection: ImportAnswers?
         while true {
             let answered = answers.applied(to: invocation)
             var choices = try Self.choices(answered)
@@ -120,6 +121,11 @@ struct ImportedFiles {
                     terminal?.show("These columns suit --mapping \(suggestion), which answers most questions.\n")
                 }
                 if interview?.promptForOptions(after: error, into: &answers) == true { continue }
+                if let working = beforeCorrection {
+                    terminal?.show("\(error.message)\nYour last change was not applied.\n")
+                    (answers, beforeCorrection) = (working, nil)
+                    continue
+                }
                 throw Refused(refusal: error, layout: layout, mapping: suggestion)
             }
             if try recall() { continue }
@@ -128,6 +134,7 @@ struct ImportedFiles {
                 guard let correction = interview?.confirm(importer) else {
                     throw Refused(refusal: Refusal("the meaning of the rows was not confirmed"), layout: layout)
                 }
+                beforeCorrection = answers
                 answers.add(correction)
                 if !correction.isEmpty { continue }
             }

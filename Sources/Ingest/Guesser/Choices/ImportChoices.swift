@@ -102,6 +102,12 @@ package struct ImportChoices: Sendable {
         return plus.count + minus.count > 1 ? .parts(plus: plus, minus: minus) : nil
     }
 
+    /// Splits a sum whose columns are not all known. A hyphen without spaces may belong to a name.
+    private static func terms(ofSum sum: String) -> [String] {
+        let terms: [Substring] = sum.replacing(" - ", with: "+").split(whereSeparator: { "+−".contains($0) })
+        return terms.map { $0.split(separator: " ").joined(separator: " ") }
+    }
+
     /// Returns the two columns of an option such as `--buyer 'First name+Last name'`.
     func fullNameColumns(in table: Table) -> (given: Int, family: Int)? {
         guard let requested = columns[.buyer], !table.columns.contains(where: { $0.text == requested }) else {
@@ -142,11 +148,13 @@ package struct ImportChoices: Sendable {
         else { return }
         var seen: Set = [""]
         let all = tables.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
-        let hint = Spelling.nearest(requested, among: all).map { "; did you mean '\($0)'?" } ?? "."
+        let terms = role == .amount ? Self.terms(ofSum: requested) : []
+        let missing = terms.first(where: { term in tables.allSatisfy { $0.column(named: term) == nil } }) ?? requested
+        let hint = Spelling.nearest(missing, among: all).map { "; did you mean '\($0)'?" } ?? "."
         let subject = tables.count == 1 ? "\(first.name) has no" : "no table has a"
         throw Refusal(
-            FileProblem(.answers, column: requested),
-            "\(subject) column '\(requested)' for --\(role.rawValue)\(hint) The columns are \(all.joined(separator: ", "))",
+            FileProblem(.answers, column: missing),
+            "\(subject) column '\(missing)' for --\(role.rawValue)\(hint) The columns are \(all.joined(separator: ", "))",
             asking: [.column(role, in: first)])
     }
 }

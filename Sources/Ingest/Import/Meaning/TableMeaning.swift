@@ -77,6 +77,14 @@ extension Question {
 }
 
 extension Importer {
+    /// Says why a value of `--amount` suits none of the tables. Returns nil if it suits one.
+    package func problem(withAmount amount: String) -> String? {
+        var corrected = choices
+        corrected.columns[.amount] = amount
+        do throws(Refusal) { try corrected.check(.amount, against: tables.map(\.table)) } catch { return error.message }
+        return nil
+    }
+
     /// The meaning of each table. That of a table of refunds has no columns.
     func findMeanings() -> [TableMeaning] {
         var counts = ledger.orders.map { $0.isReplaced || $0.isCut }
