@@ -136,11 +136,13 @@ import Testing
     }
 
     @Test func anAnswerThatDoesNotHelpEndsTheQuestions() throws {
-        let totals = ["30.00", "9.00", "5.00", "7.00", "8.00", "", "", "", "", "", "", ""]
-        let rows = totals.enumerated().map { "\($0 + 1),2025-09-14,c\($0),\($1)\n" }
+        let rows = ["30.00", "9.00", "5.00", "7.00", "8.00", "abc"].enumerated().map {
+            "\($0 + 1),2025-09-14,c\($0),\($1)\n"
+        }
         let result = try interview(
-            "order no,date,customer,total\n" + rows.joined(), ["total", "date"], given: ["currency": "EUR"])
-        #expect(result.options == nil, "\(result.screen)")
+            "order no,date,customer,total\n" + rows.joined(), ["total"], given: ["currency": "EUR"])
+        // A further question would meet the end of the input, which ends the line.
+        #expect(result.options == nil && result.screen.hasSuffix("Number or name: "), "\(result.screen)")
     }
 
     /// Only `rfmd explore` prompts the user. The script types Ctrl-D at a pseudo-terminal.
