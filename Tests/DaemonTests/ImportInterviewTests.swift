@@ -96,6 +96,20 @@ import Testing
         #expect(try interview(table, [], given: ["currency": "EUR"]).screen.contains("Warning: "))
     }
 
+    @Test func theAnswerThatRowsAreOrdersNamesNoFile() throws {
+        let table = "Customer ID,Created,Total\n" + (1...5).map { "K\($0),2025-0\($0)-14,80.00\n" }.joined()
+        let result = try interview(table, ["orders", "yes"], given: ["currency": "EUR"])
+        #expect(result.options == "--currency EUR --order none", "\(result.screen)")
+    }
+
+    @Test func aSavedStatusHoldsInAnotherSpelling() throws {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let path = try folder.write("currency=EUR\nno-sales=Shipped\nstatuses=Shipped\n", to: "shop.mapping")
+        let table = "order no,date,customer,total,status\n1,2025-09-14,ann,30.00,paid\n2,2025-09-15,bo,9.00,SHIPPED\n"
+        #expect(try interview(table, ["yes"], given: ["mapping": path]).screen.contains("for EUR 30.00"))
+    }
+
     @Test func aPlainTableIsConfirmedToo() throws {
         let result = try interview(orders, ["UTC", "EUR"])
         #expect(result.options == nil && result.screen.contains("a row's amount is total"), "\(result.screen)")

@@ -82,8 +82,10 @@ struct ImportAnswers {
 
     /// Applies the answers that were held back for these questions. Returns false if there are none.
     mutating func release(for questions: [Question]) -> Bool {
-        let statuses = values[Self.judged, default: ""].split(separator: ",").map(String.init)
-        let open = questions.filter { $0.takesList && !$0.choices.map(\.name).allSatisfy(statuses.contains) }
+        let judged = statuses(in: Self.judged)
+        let open = questions.filter { question in
+            question.takesList && !question.choices.allSatisfy { judged.contains(ColumnName.normalised($0.name)) }
+        }
         let released = heldBack.intersection(questions.map(\.option)).subtracting(open.map(\.option))
         heldBack.subtract(released)
         return !released.isEmpty
@@ -92,10 +94,15 @@ struct ImportAnswers {
     /// Applies a held-back `no-sales` if one of its values has counted. A file raises no question about a word that
     /// rfmd has learnt since the answer was given. Returns false if nothing changes.
     mutating func release(contradictedBy meanings: [TableMeaning]) -> Bool {
-        let excluded = values["no-sales", default: ""].split(separator: ",").map(String.init)
-        let statuses = meanings.flatMap(\.columns).filter(\.isStatus).flatMap(\.values)
-        guard statuses.contains(where: { $0.meaning == .sale && excluded.contains($0.text) }) else { return false }
+        let excluded = statuses(in: "no-sales")
+        let counted = meanings.flatMap(\.columns).filter(\.isStatus).flatMap(\.values).filter { $0.meaning == .sale }
+        guard counted.contains(where: { excluded.contains(ColumnName.normalised($0.text)) }) else { return false }
         return heldBack.remove("no-sales") != nil
+    }
+
+    /// Returns the statuses of an answer in the form in which the reader compares them.
+    private func statuses(in name: String) -> [String] {
+        values[name, default: ""].split(separator: ",").map { ColumnName.normalised(String($0)) }
     }
 
     mutating func add(_ options: [String: String]) {

@@ -188,7 +188,12 @@ extension Importer {
         guard people.count == orders.count, let first = times.min(), let last = times.max(),
             last - first > Self.minSpanOfCustomerList
         else { return nil }
-        let question = choices.question(about: table.ownName, labelled: table.name, among: [.ignored, .orders])
+        var question = choices.question(about: table.ownName, labelled: table.name, among: [.ignored, .orders])
+        // Unlike `--table`, this answer holds for next week's file too. It applies to all tables, so they must be alike.
+        if tables.allSatisfy({ $0.table.hasSameColumns(table) && $0.columns.orderKey == parsed.columns.orderKey }) {
+            let rowID: String? = parsed.columns.orderKey.map { table.columns[$0].text }
+            question.choices[1].options = ["order": rowID ?? "none"]
+        }
         return Doubt(
             .customers,
             "\(table.name): nobody has a second row, so it may list customers with their totals, and not orders. "
