@@ -110,6 +110,12 @@ import Testing
         #expect(try interview(table, ["yes"], given: ["mapping": path]).screen.contains("for EUR 30.00"))
     }
 
+    @Test func aMappingsErrorOffersOnlyWhatItMayHold() {
+        let error = #expect(throws: (any Error).self) { try ImportAnswers(["byer=Name"], from: "a.mapping, line 1") }
+        let text = String(describing: error)
+        #expect(text.contains("buyer") && !text.contains("earlier"))
+    }
+
     @Test func aPlainTableIsConfirmedToo() throws {
         let result = try interview(orders, ["UTC", "EUR"])
         #expect(result.options == nil && result.screen.contains("a row's amount is total"), "\(result.screen)")

@@ -107,6 +107,11 @@ extension Importer {
         return Dictionary(zip(ledger.currencies.map(\.code), counts).filter { $0.1 > 0 }, uniquingKeysWith: +)
     }
 
+    /// The number of earlier imports' orders that are sent again, because these files refund them.
+    package var amendedOrderCount: Int {
+        finalOrders.amended.count(where: { !links.erasedOrders.contains($0.0.ledgerIndex) })
+    }
+
     /// The number of events of each kind that `forEachEvent` yields.
     package var eventCounts: (orders: Int, refunds: Int, cancellations: Int) {
         func isKept(_ order: FinalOrder) -> Bool { !links.erasedOrders.contains(order.ledgerIndex) }

@@ -176,9 +176,11 @@ package struct ImportSender {
                 + (cancellations > 0 ? ", \(cancellations.counted("cancellation"))" : "")
                 + (profiles > 0 ? ", \(profiles.counted("person's profile", "people's profiles"))" : "")
                 + (links > 0 ? ", \(links.counted("link"))" : "")
+            let amended = importer.amendedOrderCount
+            let updates = amended > 0 ? ", \(amended.counted("update")) of earlier orders" : ""
             // The topic for requests is rfmd's own, and its name would tell the user nothing.
             let receiver = topic == configuration.outputs.requests ? "rfmd" : "'\(topic)'"
-            report("\(count.counted("event was", "events were")) sent to \(receiver): \(kinds)\n\(hint)")
+            report("\(count.counted("event was", "events were")) sent to \(receiver): \(kinds)\(updates)\n\(hint)")
             report(saveNotes(of: importer))
             endOutageOfWebhooks(importer)
             // This user need not be allowed to read the dead letters.

@@ -34,9 +34,11 @@ struct ImportAnswers {
                 continue
             }
             guard parts.count == 2, Self.names.contains(parts[0]) else {
+                // A mapping file cannot hold answers about particular orders.
+                let allowed = Self.names.filter { $0 != "earlier" || source == "--answer" }
                 throw Refusal(
                     FileProblem(.answers, cell: text),
-                    "\(source): '\(text)' is not NAME=VALUE with one of these names: \(Self.names.joined(separator: ", "))"
+                    "\(source): '\(text)' is not NAME=VALUE with one of these names: \(allowed.joined(separator: ", "))"
                 )
             }
             add([parts[0]: parts[1]])
