@@ -117,6 +117,7 @@ struct RefundTableTests {
         let importer = try Importer([MemoryFile("refunds.csv", Array(refunds.utf8))], ImportChoices(), environment)
         #expect(importer.orderTotals == ["K2 60.00 -\(refunds.contains("amount") ? 15 : 60).00"])
         #expect(importer.ledger.reconciliation.difference.isEmpty)
+        #expect(importer.amendedOrderCount == 1)
         let cents = MemoryFile("refunds.csv", Array("Order ID,Date,Amount\n2,2025-03-29,1500\n".utf8))
         let refusal = #expect(throws: Refusal.self) { try Importer([cents], ImportChoices(), environment) }
         #expect(refusal?.questions.first?.choices.first?.name == "refunds-in-cents")

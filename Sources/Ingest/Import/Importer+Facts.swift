@@ -109,7 +109,7 @@ extension Importer {
 
     /// The number of earlier imports' orders that are sent again, because these files refund them.
     package var amendedOrderCount: Int {
-        finalOrders.amended.count(where: { !links.erasedOrders.contains($0.0.ledgerIndex) })
+        finalOrders.amended.count(where: { !links.erasedOrders.contains($0.order.ledgerIndex) })
     }
 
     /// The number of events of each kind that `forEachEvent` yields.

@@ -134,7 +134,8 @@ struct ImportedFiles {
                 guard let correction = interview?.confirm(importer) else {
                     throw Refused(refusal: Refusal("the meaning of the rows was not confirmed"), layout: layout)
                 }
-                beforeCorrection = answers
+                // A user who leaves out the only table has nothing to return to.
+                beforeCorrection = correction["table"] == nil ? answers : nil
                 answers.add(correction)
                 if !correction.isEmpty { continue }
             }
