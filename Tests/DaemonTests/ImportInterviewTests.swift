@@ -156,11 +156,9 @@ import Testing
     }
 
     @Test func anAnswerThatDoesNotHelpEndsTheQuestions() throws {
-        let rows = ["30.00", "9.00", "5.00", "7.00", "8.00", "abc", "abc", "abc"].enumerated().map {
-            "\($0 + 1),2025-09-14,c\($0),\($1)\n"
-        }
+        let rows = (1...12).map { "\($0),\($0 <= 5 ? "2025-09-14" : ""),c\($0),30.00\n" }
         let result = try interview(
-            "order no,date,customer,total\n" + rows.joined(), ["total"], given: ["currency": "EUR", "amount": "total"])
+            "order no,date,customer,total\n" + rows.joined(), ["total", "date"], given: ["currency": "EUR"])
         // A further question would meet the end of the input, which ends the line.
         #expect(result.options == nil && result.screen.hasSuffix("Number or name: "), "\(result.screen)")
     }
