@@ -9,6 +9,7 @@ from weekly_files import ORDERS, await_totals, counts, run
 
 ROWS = "Customer ID,Date,Amount\n"
 RECEIPTS = "Receipt No,Customer ID,Date,Total\n"
+TAXED = "Order,Customer,Date,Total,Tax\n" + "".join(f"10{n},c{n},2025-03-1{n} 10:07,100,20\n" for n in (1, 2, 3))
 
 
 def conflicts(result: dict) -> list[str]:
@@ -280,3 +281,30 @@ def test_a_file_is_announced_in_the_shards_without_orders(shop: Shop) -> None:
     till.start()
     await_totals(shop, {"ann": (1, 1000)} | dict.fromkeys(names, (2, 2000)))
     expect(sorted(event["subject"] for event in till.events() if event["data"]["to"] == "second"), names)
+
+
+def test_the_zone_and_the_amount_are_corrected_together(shop: Shop) -> None:
+    shop.start()
+    run(shop, TAXED, "--send --amount Total")
+    mapping = shop.folder / "till.mapping"
+    mapping.write_text("amount=Total + Tax\n")
+    options = f"--mapping {mapping} --zone Asia/Shanghai"
+    expect(conflicts(run(shop, TAXED, f"--compare {options}")), ["zone"])
+    run(shop, TAXED, f"--send --earlier zone=same {options}")
+    await_totals(shop, dict.fromkeys(["c1", "c2", "c3"], (1, 12_000)))
+    expect_known(shop, TAXED, options)
+
+
+def test_the_zone_and_the_grouping_are_corrected_together(shop: Shop) -> None:
+    shop.start()
+    table = ROWS + "".join(f"{n},2025-03-1{n} 21:11,{amount}.00\n" for n in "345" for amount in (11, 18))
+    run(shop, table, "--send --order none")
+    for zone, order, wanted in [
+        ("America/New_York", "none", ["zone"]),
+        ("America/New_York", "customer-day", ["grouping"]),
+        ("Asia/Shanghai", "none", ["zone", "grouping"]),
+        ("UTC", "customer-day", ["zone", "grouping"]),
+        ("Asia/Shanghai", "none", ["zone", "grouping"]),
+    ]:
+        expect(conflicts(run(shop, table, f"--send --zone {zone} --order {order}")), wanted)
+        await_totals(shop, dict.fromkeys("345", (2 if order == "none" else 1, 2900)))

@@ -33,4 +33,42 @@ extension OrderPairing {
         }
         return found
     }
+
+    /// What tells a purchase from the buyer's others, apart from its time.
+    static func purchase(_ item: Item) -> Key {
+        item.isNumbered ? Key(number: item.number, person: item.person) : Key(person: item.person, amount: item.amount)
+    }
+
+    /// Returns the time by which the most buyers' stored orders are later than the files', and the orders that show it.
+    func findShift() -> (Int64, [Pair])? {
+        let nearest = findShifted(by: 0, within: Self.maxZoneShift, step: Order.quarterHour)
+        let votes = Dictionary(grouping: nearest) { $0.old.time - $0.new.time }
+            .map { shift, voters in (Set(voters.map { $0.new.person }).count, voters.count, shift) }
+        guard let (_, _, shift) = votes.max(by: { $0 < $1 }) else { return nil }
+        return (shift, findShifted(by: shift, within: Self.maxClockChange, step: Self.hour))
+    }
+
+    /// The buyer and the time are enough, but an equal purchase comes first.
+    private func findShifted(by shift: Int64, within tolerance: Int64, step: Int64) -> [Pair] {
+        func fits(_ own: Item, _ other: Item) -> Bool {
+            let gap = other.time - own.time
+            return (gap - shift) % step == 0 && gap != 0 && abs(gap) <= Self.maxZoneShift && counts(other)
+        }
+        let equal = find(by: Self.purchase, shift: shift, within: tolerance, where: fits)
+        let (own, others) = (Set(equal.map { $0.new.index }), Set(equal.map { $0.old.index }))
+        let rest = find(
+            by: { Key(person: $0.person) }, shift: shift, within: tolerance,
+            where: { fits($0, $1) && !own.contains($0.index) && !others.contains($1.index) })
+        return equal + rest
+    }
+
+    /// Returns the unpaired orders of earlier imports, at the times that the files would give them. `found` has the
+    /// exact times, which daylight saving time may affect.
+    func oldOrders(without shift: Int64, _ found: [Pair]) -> [Item] {
+        func visit(_ item: Item) -> Key { Key(person: item.person, date: item.time) }
+        let times = Dictionary(found.map { (visit($0.old), $0.new.time) }) { first, _ in first }
+        let imported = old.filter { !stored[$0.index].isLive }
+        let shifted: [Item] = imported.map { $0.at(times[visit($0)] ?? ($0.time - shift)) }
+        return shifted.sorted { $0.time < $1.time }
+    }
 }

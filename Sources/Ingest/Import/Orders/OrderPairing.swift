@@ -9,7 +9,7 @@
 //     buyer, number, time, amount                                             same order
 //     buyer, day, the day's sum   the orders     most orders of these days    question `grouping`
 //     buyer, number, time         amount                                      same order
-//     buyer, number, amount       time           most orders, by one shift    question `zone`
+//     as in any line above        also the time  most orders, by one shift    question `zone`
 //     number                                     the numbering starts again   question `number`
 //     buyer, number               time                                        same order
 //     number, time, amount        buyer                                       question `buyer`
@@ -27,6 +27,12 @@ struct OrderPairing {
         let time, amount: Int64
         /// False if the import has made the id of the customer and the time.
         let isNumbered: Bool
+
+        func at(_ time: Int64) -> Item {
+            Item(
+                index: index, id: id, number: number, person: person, time: time, amount: amount, isNumbered: isNumbered
+            )
+        }
     }
 
     typealias Pair = (new: Item, old: Item)
@@ -42,6 +48,8 @@ struct OrderPairing {
     private(set) var updateTimes: [Int: Int64] = [:]
     /// How much older a corrected zone can make an order's export seem, in ms and by ledger index.
     private(set) var zoneErrors: [Int: Int64] = [:]
+    /// The files' orders that are left out, because the stored ones cannot be regrouped.
+    private var dropped: [Item] = []
     var conflicts: OrderConflicts
     let stored: [EarlierOrder]
     let ledger: OrderLedger
@@ -49,11 +57,11 @@ struct OrderPairing {
     /// The files' UTC offset, in ms.
     private let offset: Int64
 
-    private static let day = CivilTime.millisecondsPerDay, hour = 4 * Order.quarterHour
+    static let day = CivilTime.millisecondsPerDay, hour = 4 * Order.quarterHour
     /// The noons of two days are at least 23 hours apart.
     static let maxZoneShift = 23 * hour - Order.quarterHour
     /// Daylight saving time may begin or end in either zone.
-    private static let maxClockChange = 2 * hour
+    static let maxClockChange = 2 * hour
 
     private static let several = 3
 
@@ -68,16 +76,15 @@ struct OrderPairing {
         (self.ledger, self.tables, conflicts) = (ledger, tables, OrderConflicts(answers: answers))
         offset = Int64(new.last.map { ledger.orders[$0.index].offsetQuarterHours } ?? 0) * Order.quarterHour
         // An earlier regrouping has left ids with other amounts and cancelled ones, which must not hide the next.
-        pairEqualOrders(cancelled: false)
-        pairRegroupedOrders()
-        pairEqualOrders(cancelled: true)
-        pairChangedAmounts()
-        doubtRepeats()
+        pairAtEqualTimes(cancelled: false)
         pairShiftedOrders()
+        pairAtEqualTimes(cancelled: true)
+        if zoneErrors.isEmpty { doubtRepeats() }
         pairNumbers(among: old)
+        for item in dropped { ledger.orders[item.index].isReplaced = true }
     }
 
-    private mutating func pairEqualOrders(cancelled: Bool) {
+    private mutating func pairAtEqualTimes(cancelled: Bool) {
         accept(
             find(
                 by: { Key(number: $0.number, person: $0.person, amount: $0.amount) },
@@ -90,12 +97,13 @@ struct OrderPairing {
                     stored[$1.index].isCancelled == cancelled
                         && ($0.isNumbered == $1.isNumbered ? !$0.isNumbered : stored[$1.index].isOfLayout)
                 }))
-    }
-
-    private mutating func pairChangedAmounts() {
-        accept(find(by: { Key(number: $0.number, person: $0.person) }, where: { _, _ in true }))
+        if !cancelled { pairRegroupedOrders() }
+        accept(
+            find(
+                by: { Key(number: $0.number, person: $0.person) },
+                where: { stored[$1.index].isCancelled == cancelled }))
         // After a regrouping, a customer's day has the id of one of its rows.
-        guard tables.contains(where: \.columns.groupsByDay) else { return }
+        guard !cancelled, tables.contains(where: \.columns.groupsByDay) else { return }
         accept(find(by: { Key(person: $0.person) }, where: { counts($1) && stored[$1.index].isOfLayout }))
     }
 
@@ -113,36 +121,40 @@ struct OrderPairing {
         pairs = []
     }
 
-    /// A changed zone shifts most of the orders of some days by the same time.
+    /// A changed zone shifts most of the orders of some days by the same time. Once the shift is taken out, they pair
+    /// as usual, so their amounts or their grouping may have changed too.
     private mutating func pairShiftedOrders() {
-        func key(_ item: Item) -> Key {
-            Key(number: item.isNumbered ? item.number : "", person: item.person, amount: item.amount)
-        }
-        func findShifted(by shift: Int64, within tolerance: Int64, step: Int64) -> [Pair] {
-            find(by: key, shift: shift, within: tolerance) { own, other in
-                let gap = other.time - own.time
-                return (gap - shift) % step == 0 && gap != 0 && abs(gap) <= Self.maxZoneShift
-                    && !stored[other.index].isLive
-            }
-        }
-        let nearest = findShifted(by: 0, within: Self.maxZoneShift, step: Order.quarterHour)
-        let votes = Dictionary(grouping: nearest) { $0.old.time - $0.new.time }
-            .map { shift, voters in (Set(voters.map { $0.new.person }).count, voters.count, shift) }
-        guard let (_, _, shift) = votes.max(by: { $0 < $1 }) else { return }
-        let found = findShifted(by: shift, within: Self.maxClockChange, step: Self.hour)
-        let (own, others) = (found.map { $0.new }, found.map { $0.old })
-        guard areMostOfTheirDays(own, others) else { return }
-        var isLikely = found.count >= Self.several || found.count == new.count + pairs.count
+        guard let (shift, candidates) = findShift() else { return }
+        let (unshifted, shifted) = (old, oldOrders(without: shift, candidates))
+        var trial = self
+        (trial.old, trial.pairs) = (shifted, [])
+        trial.pairAtEqualTimes(cancelled: false)
+        let explained = Set(shifted.map(\.index)).subtracting(trial.old.map(\.index))
+        let found = candidates.filter { explained.contains($0.old.index) }
+        let (own, others) = (found.map { $0.new }, old.filter { explained.contains($0.index) })
+        guard !found.isEmpty, areMostOfTheirDays(own, others) else { return }
+        // Only the regrouped orders have update times so far.
+        let regrouped = trial.updateTimes
+        var isLikely =
+            found.count >= Self.several || pairs.isEmpty && trial.new.allSatisfy { regrouped[$0.index] != nil }
         if Set(own.map { date($0.time) }).isDisjoint(with: others.map { date($0.time) }) {
             // Regulars who end one file on Sunday evening may begin the next on Monday morning.
-            let purchases = Dictionary(grouping: new + old, by: key)
-            let habits = own.count { purchases[key($0), default: []].count >= Self.several }
+            let purchases = Dictionary(grouping: new + old, by: Self.purchase)
+            let habits = own.count { purchases[Self.purchase($0), default: []].count >= Self.several }
             if isMost(habits, of: own.count) { return }
+            let keepsAmounts = trial.pairs.contains { $0.new.amount == $0.old.amount || regrouped[$0.new.index] != nil }
+            let sharesNumbers = own[0].isNumbered && found.count >= Self.several
+            guard keepsAmounts || sharesNumbers || conflicts.answers.isSame[.zone] != nil else { return }
             isLikely = Set(own.map(\.amount)).count >= Self.several
         }
         guard conflicts.isSame(.zone, found, assuming: isLikely || own[0].isNumbered) else { return remove([], others) }
-        accept(found)
-        for item in own { zoneErrors[item.index] = abs(shift) + Self.maxClockChange }
+        let firstPair = pairs.count
+        old = shifted
+        pairAtEqualTimes(cancelled: false)
+        pairAtEqualTimes(cancelled: true)
+        for pair in pairs[firstPair...] { zoneErrors[pair.new.index] = abs(shift) + Self.maxClockChange }
+        let unpaired = Set(old.map(\.index))
+        old = unshifted.filter { unpaired.contains($0.index) || stored[$0.index].isLive }
     }
 
     /// A changed grouping gives a customer other orders with the same sum on the same day.
@@ -161,8 +173,8 @@ struct OrderPairing {
         groups.sort { $0.new[0].index < $1.new[0].index }
         let (own, others) = (groups.flatMap { $0.new }, groups.flatMap { $0.old })
         let isLikely = others.allSatisfy { stored[$0.index].isOfLayout }
-        guard areMostOfTheirDays(own, others),
-            conflicts.isSame(.grouping, groups.map { ($0.new[0], $0.old[0]) }, assuming: isLikely)
+        let examples = groups.map { group -> Pair in (group.new[0], group.old[0].at(stored[group.old[0].index].time)) }
+        guard areMostOfTheirDays(own, others), conflicts.isSame(.grouping, examples, assuming: isLikely)
         else { return }
         remove(own, others)
         for group in groups { replace(group.old, by: group.new) }
@@ -172,7 +184,7 @@ struct OrderPairing {
         let (table, orders) = (self.table(of: own[0]), others.map { stored[$0.index] })
         // Orders stay as they are if they have refunds that the files cannot restate.
         if orders.contains(where: { $0.returned > 0 && (!table.reportsRefunds || $0.updatedAt > table.exportTime) }) {
-            for item in own { ledger.orders[item.index].isReplaced = true }
+            dropped += own
             return
         }
         for item in own { updateTimes[item.index] = orders.map(\.updatedAt).max() }
@@ -238,7 +250,7 @@ struct OrderPairing {
 
     func table(of item: Item) -> ParsedTable { tables[Int(ledger.orders[item.index].table)] }
 
-    private func counts(_ item: Item) -> Bool { !stored[item.index].isLive && !stored[item.index].isCancelled }
+    func counts(_ item: Item) -> Bool { !stored[item.index].isLive && !stored[item.index].isCancelled }
 
     /// Returns true for a payment, and for an order that has both an id and a number. The ledger of sales matches those.
     func isJoinedLater(_ item: Item) -> Bool {
