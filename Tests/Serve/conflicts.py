@@ -101,9 +101,9 @@ def test_overlapping_files_of_two_tills_raise_no_question(shop: Shop) -> None:
 
 def test_a_till_that_restarts_is_asked_about_once(shop: Shop) -> None:
     shop.start()
-    for day, wanted in (13, []), (14, ["number"]), (15, []):
+    for day, options, wanted in (13, "", []), (14, "", ["number"]), (15, "--earlier ask", ["number"]):
         rows = "".join(f"{n},c{n},2025-03-{day} 1{n}:{day},3.50\n" for n in (1, 2, 3))
-        expect(conflicts(run(shop, RECEIPTS + rows, "--send")), wanted)
+        expect(conflicts(run(shop, RECEIPTS + rows, f"--send {options}")), wanted)
     await_totals(shop, dict.fromkeys(["c1", "c2", "c3"], (3, 1050)))
 
 
@@ -308,3 +308,15 @@ def test_the_zone_and_the_grouping_are_corrected_together(shop: Shop) -> None:
     ]:
         expect(conflicts(run(shop, table, f"--send --zone {zone} --order {order}")), wanted)
         await_totals(shop, dict.fromkeys("345", (2 if order == "none" else 1, 2900)))
+
+
+def test_a_receipt_with_another_day_and_amount_is_a_question(shop: Shop) -> None:
+    start_with_uploads(shop)
+    run(shop, RECEIPTS + "20,ann,2025-03-05 18:19,119.00\n")
+    result = run(shop, RECEIPTS + "20,ann,2025-03-14 10:00,55.00\n")
+    expect_words(result["report"], "--earlier rewritten=separate", "rfmd undo")
+    await_totals(shop, {"ann": (1, 5500)})
+    table = RECEIPTS + "20,ann,2025-03-18 11:00,7.00\n"
+    answer(Uploader(shop), table, "rewritten", "separate")
+    await_totals(shop, {"ann": (2, 6200)})
+    expect_known(shop, table)

@@ -122,7 +122,7 @@ struct EarlierOrders {
         pairing.alignRefunds(of: &found.orders, people, prefixes)
         (conflicts, updateTimes) = (pairing.conflicts, pairing.updateTimes)
         // An answer changes what the later steps find, so the questions come one at a time.
-        if answers.asks, let question = conflicts.open.first?.question {
+        if answers.asks, let question = conflicts.open.first(where: \.asks)?.question {
             throw Refusal(question.text, asking: [question])
         }
         pairing.assignIDs(among: old)
@@ -268,10 +268,16 @@ extension Order {
     fileprivate var isSale: Bool { !isReturn && !isReplaced && time != nil }
 
     /// The id without the date that a reused number has.
-    var number: String {
-        guard let time, id.utf8.contains(0x2F), case let suffix = Order.dateSuffix(time) else { return id }
+    var number: String { Self.number(in: id) }
+
+    /// The date need not be the order's, whose zone may have been corrected since.
+    static func number(in id: String) -> String {
         var number = id[...]
-        while number.hasSuffix(suffix) { number.removeLast(suffix.count) }
+        while let slash = number.utf8.lastIndex(of: 0x2F), isDate(number[slash...].dropFirst()) {
+            number = number[..<slash]
+        }
         return String(number)
     }
+
+    static func isDate(_ part: Substring) -> Bool { part.utf8.count == 10 && part.utf8.count { $0 == 0x2D } == 2 }
 }

@@ -9,6 +9,8 @@ package struct OrderConflict: Sendable {
     let example: OrderPairing.Pair
     /// What the import does without an answer.
     let assumesSame: Bool
+    /// False if even a user who could be asked is only warned.
+    let asks: Bool
 
     private var finding: String {
         let (new, old) = example
@@ -18,6 +20,7 @@ package struct OrderConflict: Sendable {
             case .grouping: "the sum of a customer's earlier orders of that day, in another grouping"
             case .number: "the number of an earlier order of another buyer or day"
             case .buyer: "the number, the time and the amount of another buyer's earlier order"
+            case .rewritten: "the number and the buyer of an earlier order, with another day and another amount"
             case .repeated: "an earlier sale or refund without a number, although the files hardly overlap"
             }
         return "In \(count.counted("case")), the files have \(resemblance). For example, they have '\(new.id)' of "
@@ -27,7 +30,9 @@ package struct OrderConflict: Sendable {
 
     package var warning: String {
         let (assumed, other) = assumesSame ? ("count once", "separate") : ("both count", "same")
-        return "Warning: \(finding) They \(assumed). If that is wrong, add --earlier \(kind.rawValue)=\(other)\n"
+        return "Warning: \(finding) They \(assumed). If that is wrong, send the files with "
+            + "--earlier \(kind.rawValue)=\(other). If they have been sent without it, first take them back with "
+            + "'rfmd undo', or on Kafka from a backup\n"
     }
 
     package var question: Question {
@@ -52,10 +57,13 @@ package struct OrderConflicts: Sendable {
     package private(set) var open: [OrderConflict] = []
 
     /// Returns the user's answer. Without one, it notes the conflict and returns the assumption.
-    mutating func isSame(_ kind: ConflictAnswers.Kind, _ pairs: [OrderPairing.Pair], assuming isLikely: Bool) -> Bool {
+    mutating func isSame(
+        _ kind: ConflictAnswers.Kind, _ pairs: [OrderPairing.Pair], assuming isLikely: Bool, asks: Bool = true
+    ) -> Bool {
         guard let example = pairs.first else { return false }
         if answers.isSame[kind] == nil {
-            open.append(OrderConflict(kind: kind, count: pairs.count, example: example, assumesSame: isLikely))
+            open.append(
+                OrderConflict(kind: kind, count: pairs.count, example: example, assumesSame: isLikely, asks: asks))
         }
         return answers.isSame[kind] ?? isLikely
     }

@@ -24,15 +24,12 @@ extension OrderPairing.Item {
     }
 
     fileprivate init(_ index: Int, _ id: String, _ person: String, _ time: Int64, _ amount: Int64, lacksNumber: Bool) {
-        func isDate(_ part: Substring) -> Bool { part.utf8.count == 10 && part.utf8.count { $0 == 0x2D } == 2 }
-        var parts =
-            !lacksNumber && id.utf8.contains(0x2F)
-            ? id.split(separator: "/", omittingEmptySubsequences: false) : [id[...]]
-        let isNumbered = !lacksNumber && !parts.dropFirst().contains { $0.hasSuffix("Z") && isDate($0.prefix(10)) }
-        // The date that a reused number has got need not be the order's, whose zone may have been corrected since.
-        while isNumbered && parts.count > 1 && isDate(parts[parts.count - 1]) { parts.removeLast() }
+        let parts: [Substring] = !lacksNumber && id.utf8.contains(0x2F) ? id.split(separator: "/") : []
+        let isNumbered =
+            !lacksNumber && !parts.dropFirst().contains { $0.hasSuffix("Z") && Order.isDate($0.prefix(10)) }
         self.init(
-            index: index, id: id, number: parts.joined(separator: "/"), person: person, time: time, amount: amount,
+            index: index, id: id, number: isNumbered ? Order.number(in: id) : id, person: person, time: time,
+            amount: amount,
             isNumbered: isNumbered)
     }
 }

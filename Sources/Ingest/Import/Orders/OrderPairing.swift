@@ -11,6 +11,7 @@
 //     buyer, number, time         amount                                      same order
 //     as in any line above        also the time  most orders, by one shift    question `zone`
 //     number                                     the numbering starts again   question `number`
+//     buyer, number               day, amount                                 question `rewritten`
 //     buyer, number               time                                        same order
 //     number, time, amount        buyer                                       question `buyer`
 //     number                      buyer                                       question `number`
@@ -217,22 +218,23 @@ struct OrderPairing {
         let found = reused + reassigned + redated
         // A till that begins at 1 again may give its regulars the numbers that they had before.
         let restarts = hasFirstNumber && found.count > 1 && found.allSatisfy { $0.old.time < start }
-        // Ids with a date show that the shop's tills have shared numbers before, so it is not asked every week.
+        // Ids with a date show that the shop's tills have shared numbers before, so a warning is enough.
         let isUsual = min(found.count, all.count { counts($0) && $0.id != $0.number }) >= Self.several
         // Among reused numbers, a few recur with the same buyer or the same amount by chance.
         if !restarts && isMost(redated.count + reassigned.count, of: found.count) {
-            pairs += redated
+            pairs += redated.filter { !isRewritten($0) }
+            settle(.rewritten, redated.filter(isRewritten), assuming: true)
             settle(.buyer, reassigned, assuming: true)
             settle(.number, reused, assuming: false)
-        } else if isUsual && conflicts.answers.isSame[.number] == nil {
-            new += found.map { $0.new }
         } else {
-            settle(.number, found, assuming: false)
+            settle(.number, found, assuming: false, asks: !isUsual)
         }
     }
 
-    private mutating func settle(_ kind: ConflictAnswers.Kind, _ found: [Pair], assuming isLikely: Bool) {
-        guard conflicts.isSame(kind, found, assuming: isLikely) else {
+    private mutating func settle(
+        _ kind: ConflictAnswers.Kind, _ found: [Pair], assuming isLikely: Bool, asks: Bool = true
+    ) {
+        guard conflicts.isSame(kind, found, assuming: isLikely, asks: asks) else {
             new += found.map { $0.new }
             return
         }
@@ -255,6 +257,10 @@ struct OrderPairing {
     /// Returns true for a payment, and for an order that has both an id and a number. The ledger of sales matches those.
     func isJoinedLater(_ item: Item) -> Bool {
         table(of: item).columns.listsPayments || ledger.names.numbers[Int32(item.index)] != nil
+    }
+
+    private func isRewritten(_ pair: Pair) -> Bool {
+        counts(pair.old) && pair.new.amount != pair.old.amount && date(pair.new.time) != date(pair.old.time)
     }
 
     /// One export may have the buyer's address where another has their number, or may not name them at all.
