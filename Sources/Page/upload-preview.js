@@ -37,11 +37,18 @@ function comparisonCard(comparison) {
   );
 }
 
-/** @type {(upload: Object, read: (answers: string[]) => void) => ?HTMLElement} The orders that the files no longer list. */
-export function missingCard({ result, answers }, read) {
-  const { orders: n, examples, is_cancelled: isCancelled, answers_to_cancel: toCancel } = result.missing;
-  if (!n) return null;
-  const title = t('contents.missing', { n }),
+/** @type {(upload: Object, read: (answers: string[]) => void) => Array<?HTMLElement>} The orders that the files no longer list. */
+export function missingCards({ result, answers }, read) {
+  return [
+    missingCard(result.missing, 'contents.missing', answers, read),
+    missingCard(result.missing_files, 'contents.missing.files', answers, read),
+  ];
+}
+
+function missingCard(missing, titleKey, answers, read) {
+  if (!missing?.orders) return null;
+  const { orders: n, examples, is_cancelled: isCancelled, answers_to_cancel: toCancel } = missing;
+  const title = t(titleKey, { n }),
     onclick = () => read(isCancelled ? answers.filter(answer => !toCancel.includes(answer)) : [...answers, ...toCancel]);
   const columns = [
     { head: t('role.order'), cell: order => h('bdi', {}, order.order_id) },

@@ -5,7 +5,7 @@ import { authorName, explained } from './refusals.js';
 import { confirmationForm } from './upload-meaning.js';
 import { problemBox } from './upload-problems.js';
 import { answersCard, mappingOffer, questionsForm } from './upload-questions.js';
-import { missingCard, preview, readingDetails } from './upload-preview.js';
+import { missingCards, preview, readingDetails } from './upload-preview.js';
 import { undoStrip } from './upload-undo.js';
 
 /**
@@ -189,7 +189,7 @@ function openParts(upload) {
     const confirm = () => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST'),
       form = confirmationForm(upload, answer, () => act(confirm), cancelButton),
       problem = upload.problem && problemBox(t('upload.problem.unfinished'), { message: upload.problem.detail });
-    return [problem, preview(result, answer), missingCard(upload, read), given, form, readingDetails(result)];
+    return [problem, preview(result, answer), ...missingCards(upload, read), given, form, readingDetails(result)];
   }
   if (state === 'asking' && result.questions.length)
     return [mappingOffer(upload, answer), questionsForm(result, answer, cancelButton), given];

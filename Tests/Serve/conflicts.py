@@ -180,7 +180,7 @@ def test_only_this_layouts_missing_orders_are_named_and_cancelled(shop: Shop) ->
     run(shop, ROWS + "8,2025-03-13,3.00\n9,2025-03-14,4.00\n")
     table = RECEIPTS + "103,7,2025-03-13,700.00\n102,8,2025-03-14,20.00\n104,9,2025-03-15,1.00\n"
     result = run(shop, table)
-    expect_words(result["report"], "101 of 7", "--earlier missing=cancel")
+    expect_words(result["report"], "101 of 7", "It keeps counting", "--earlier missing=cancel")
     expect([(each["order_id"], each["amount"]) for each in result["missing"]["examples"]], [("101", "7000.00")])
     await_totals(shop, {"7": (2, 770_000), "8": (3, 2800), "9": (2, 500)})
     mei = Uploader(shop)
@@ -320,3 +320,14 @@ def test_a_receipt_with_another_day_and_amount_is_a_question(shop: Shop) -> None
     answer(Uploader(shop), table, "rewritten", "separate")
     await_totals(shop, {"ann": (2, 6200)})
     expect_known(shop, table)
+
+
+def test_a_file_that_is_missing_as_a_whole_can_be_cancelled(shop: Shop) -> None:
+    shop.start()
+    run(shop, RECEIPTS + "102,ann,2025-03-14,1.00\n103,bo,2025-03-14,2.00\n")
+    table = RECEIPTS + "101,ann,2025-03-13,10.00\n104,bo,2025-03-15,20.00\n"
+    result = run(shop, table)
+    expect_words(result["report"], "102 of ann", "103 of bo", "--earlier missing-files=cancel")
+    await_totals(shop, {"ann": (2, 1100), "bo": (2, 2200)})
+    run(shop, table, f"--send --answer {result['missing_files']['answers_to_cancel'][0]}")
+    await_totals(shop, {"ann": (1, 1000), "bo": (1, 2000)})

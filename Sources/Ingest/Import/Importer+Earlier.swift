@@ -2,6 +2,15 @@
 import Guesser
 import Model
 
+/// Stored orders that the files' days lack.
+package struct MissingOrders {
+    package let orders: [EarlierOrder]
+    /// The value of `--earlier` that cancels them.
+    package let answer: String
+    package let isCancelled: Bool
+    fileprivate let entries: [FinalOrder]
+}
+
 extension Importer {
     package static let maxNamedOrders = 20
 
@@ -11,7 +20,13 @@ extension Importer {
     /// The files' true export times, by the later update times with which their orders are sent.
     package var correctedExportTimes: [Int64: Int64] { earlier.exportTimes }
     /// The orders from earlier files with the same columns that the files' days lack.
-    package var missingOrders: [EarlierOrder] { missing.compactMap { earlier.sources[$0.ledgerIndex] } }
+    package var missingOrders: MissingOrders {
+        missing(earlier.missing, "missing=cancel", isCancelled: conflicts.answers.cancelsMissing)
+    }
+    /// The same for earlier files that are missing as a whole, and so may be another till's.
+    package var ordersOfMissingFiles: MissingOrders {
+        missing(earlier.ofMissingFiles, "missing-files=cancel", isCancelled: conflicts.answers.cancelsMissingFiles)
+    }
 
     /// The ids and the times under which each table's orders are sent.
     package var listedOrders: [[(id: String, time: Int64)]] {
@@ -25,37 +40,51 @@ extension Importer {
 
     /// Whether the files' orders take the place of stored ones that have other ids.
     package var replacesEarlierOrders: Bool {
-        conflicts.answers.cancelsMissing || conflicts.answers.isSame[.grouping] != nil
+        conflicts.answers.cancelsMissing || conflicts.answers.cancelsMissingFiles
+            || conflicts.answers.isSame[.grouping] != nil
             || conflicts.open.contains { $0.kind == .grouping && $0.assumesSame }
     }
 
     /// The stored orders that this import cancels, although no row says so.
-    var withdrawnOrders: [FinalOrder] { earlier.replaced + (conflicts.answers.cancelsMissing ? missing : []) }
+    var withdrawnOrders: [FinalOrder] {
+        var orders = earlier.replaced
+        if conflicts.answers.cancelsMissing { orders += missingOrders.entries }
+        if conflicts.answers.cancelsMissingFiles { orders += ordersOfMissingFiles.entries }
+        return orders
+    }
 
     /// The ledger of sales may have found an order under its other name.
-    private var missing: [FinalOrder] {
-        if earlier.missing.isEmpty { return [] }
-        let listed = Set(listedOrders.joined().map { $0.id })
-        return earlier.missing.filter { !listed.contains(eventOrderID($0.ledgerIndex)) }
+    private func missing(_ lacking: [FinalOrder], _ answer: String, isCancelled: Bool) -> MissingOrders {
+        let listed: Set<String> = lacking.isEmpty ? [] : Set(listedOrders.joined().map { $0.id })
+        let entries = lacking.filter { !listed.contains(eventOrderID($0.ledgerIndex)) }
+        let orders = entries.compactMap { earlier.sources[$0.ledgerIndex] }
+        return MissingOrders(orders: orders, answer: answer, isCancelled: isCancelled, entries: entries)
     }
 
     package var earlierOrderWarnings: String {
         if let failure = earlier.failure {
             return "Warning: the files were not checked for conflicts, because \(failure)\n"
         }
-        let (warnings, orders) = (conflicts.open.map(\.warning).joined(), missingOrders)
-        if orders.isEmpty { return warnings }
+        let warnings: [String] = conflicts.open.map(\.warning)
+        return warnings.joined() + missingWarning(missingOrders, from: "earlier files with these columns")
+            + missingWarning(ordersOfMissingFiles, from: "whole earlier files, which may be another till's")
+    }
+
+    private func missingWarning(_ missing: MissingOrders, from origin: String) -> String {
+        let orders = missing.orders
+        if orders.isEmpty { return "" }
+        let (theyKeep, them) = orders.count == 1 ? ("It keeps", "it") : ("They keep", "them")
         let advice =
-            conflicts.answers.cancelsMissing
-            ? "Sending cancels them"
-            : "They keep counting. If the files are complete for these days, cancel them with --earlier missing=cancel"
+            missing.isCancelled
+            ? "Sending cancels \(them)"
+            : "\(theyKeep) counting. If the files have all the shop's orders of these days, cancel \(them) with "
+                + "--earlier \(missing.answer)"
         let lines = orders.prefix(Self.maxNamedOrders).map { order -> String in
             let amount = money(order.amount, Currencies.exponent(order.currency) ?? 2)
             return "  \(order.id) of \(order.customer) at \(CivilTime.text(order.time)): \(order.currency) \(amount)\n"
         }
-        return warnings
-            + "Warning: the files' days lack \(orders.count.counted("order")) of earlier files with these columns. "
-            + "\(advice)\n" + lines.joined()
+        return "Warning: the files' days lack \(orders.count.counted("order")) of \(origin). \(advice)\n"
+            + lines.joined()
             + (orders.count > lines.count ? "  and \(orders.count - lines.count) more\n" : "")
     }
 }

@@ -56,7 +56,8 @@ enum ImportJSON {
             json.number("rows_left_out", Int64(headline.rowsLeftOut))
             if let reading = ExploredReading(importer) { json.object("reading") { reading.write(to: json) } }
             json.objects("conflicts", importer.conflicts.open) { write($0.question, to: json) }
-            json.object("missing") { writeMissingOrders(importer, to: json) }
+            json.object("missing") { writeMissingOrders(importer.missingOrders, to: json) }
+            json.object("missing_files") { writeMissingOrders(importer.ordersOfMissingFiles, to: json) }
             more(json)
         }
     }
@@ -86,11 +87,11 @@ enum ImportJSON {
         }
     }
 
-    private static func writeMissingOrders(_ importer: Importer, to json: JSONWriter) {
-        let orders = importer.missingOrders
+    private static func writeMissingOrders(_ missing: MissingOrders, to json: JSONWriter) {
+        let orders = missing.orders
         json.number("orders", Int64(orders.count))
-        json.bool("is_cancelled", importer.conflicts.answers.cancelsMissing)
-        json.strings("answers_to_cancel", ["earlier=missing=cancel"])
+        json.bool("is_cancelled", missing.isCancelled)
+        json.strings("answers_to_cancel", ["earlier=\(missing.answer)"])
         json.objects("examples", orders.prefix(Importer.maxNamedOrders)) { order in
             json.string("order_id", order.id)
             json.string("customer_id", order.customer)

@@ -8,6 +8,8 @@ package struct ConflictAnswers: Sendable {
 
     package private(set) var isSame: [Kind: Bool] = [:]
     package private(set) var cancelsMissing = false
+    /// Whether to cancel the orders of earlier files that are missing as a whole.
+    package private(set) var cancelsMissingFiles = false
     /// Whether an open conflict stops the import. Otherwise it is only a warning.
     package var asks = false
 
@@ -22,12 +24,15 @@ package struct ConflictAnswers: Sendable {
                 isSame[kind] = parts[1] == "same"
             } else if entry == "missing=cancel" {
                 cancelsMissing = true
+            } else if entry == "missing-files=cancel" {
+                cancelsMissingFiles = true
             } else if entry == "ask" {
                 asks = true
             } else {
                 let kinds = Kind.allCases.map(\.rawValue).joined(separator: ", ")
                 throw Refusal(
-                    "--earlier: '\(entry)' is not ask, missing=cancel, CASE=same or CASE=separate. The cases are \(kinds)"
+                    "--earlier: '\(entry)' is not ask, missing=cancel, missing-files=cancel, CASE=same or "
+                        + "CASE=separate. The cases are \(kinds)"
                 )
             }
         }

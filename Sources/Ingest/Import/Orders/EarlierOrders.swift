@@ -62,6 +62,8 @@ struct EarlierOrders {
     private(set) var replaced: [FinalOrder] = []
     /// The orders of this layout that the files' days lack.
     private(set) var missing: [FinalOrder] = []
+    /// The same for earlier files that are missing as a whole, and so may be another till's.
+    private(set) var ofMissingFiles: [FinalOrder] = []
     private(set) var sources: [Int32: EarlierOrder] = [:]
     /// The earliest update times of the files' orders.
     private(set) var updateTimes: [Int: Int64] = [:]
@@ -90,7 +92,7 @@ struct EarlierOrders {
         }
         var found: EarlierOrder.Found
         do { found = try lookup(customers, numbers, Self.period(ledger)) } catch {
-            let hasAnswers = answers.cancelsMissing || !answers.isSame.isEmpty
+            let hasAnswers = answers.cancelsMissing || answers.cancelsMissingFiles || !answers.isSame.isEmpty
             if hasAnswers || !ledger.returns.isEmpty || !edges.isEmpty
                 || tables.contains(where: \.columns.areNumbersReused)
             {
@@ -175,18 +177,24 @@ struct EarlierOrders {
             replaced.append(order)
             rest.remove(old.index)
         }
-        var lacking = pairing.old.filter { old in
+        let lacking = pairing.old.filter { old in
             guard rest.contains(old.index), stored[old.index].isOfLayout else { return false }
             // The files may list the order as refunded, or without a readable date.
             let isListed = ledger.order(named: old.id).map { !ledger.orders[$0].isSale } == true
             return !isListed && days.contains { $0.contains(old.time) }
         }
-        if !lacking.isEmpty, let file = found.loadFiles() { lacking = pairing.withoutOtherTills(lacking, file: file) }
+        var ofOtherTills: Set<Int> = []
+        if !lacking.isEmpty, let file = found.loadFiles() { ofOtherTills = pairing.ofOtherTills(lacking, file: file) }
         for old in lacking {
             var order = add(stored[old.index], of: nil, to: ledger, prefixes)
             order.updatedAt = pairing.tables.map(\.exportTime).reduce(order.updatedAt, max)
-            missing.append(order)
-            if conflicts.answers.cancelsMissing { rest.remove(old.index) }
+            if ofOtherTills.contains(old.index) {
+                ofMissingFiles.append(order)
+                if conflicts.answers.cancelsMissingFiles { rest.remove(old.index) }
+            } else {
+                missing.append(order)
+                if conflicts.answers.cancelsMissing { rest.remove(old.index) }
+            }
         }
         for earlier in rest.sorted().map({ stored[$0] }) where mayBeRefunded(earlier) {
             let order = add(earlier, of: customers[earlier.customer], to: ledger, prefixes)

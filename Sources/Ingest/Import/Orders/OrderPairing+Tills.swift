@@ -1,12 +1,12 @@
 // Tells the orders that an export no longer lists from those of another till with the same columns.
 
 extension OrderPairing {
-    /// Returns the stored orders that the files lack, apart from those of other tills. `file` says which earlier file
+    /// Returns the indexes of those lacking orders that may be from other tills. `file` says which earlier file
     /// has brought an order.
     ///
-    /// An earlier file is another till's if the files lack two or more of its orders, and have none. That does not hold
+    /// An earlier file may be another till's if the files lack two or more of its orders, and have none. That does not hold
     /// if most of them resemble the files' orders, as they do when one column is read differently.
-    func withoutOtherTills(_ lacking: [Item], file: (String) -> Int64?) -> [Item] {
+    func ofOtherTills(_ lacking: [Item], file: (String) -> Int64?) -> Set<Int> {
         func traits(_ item: Item) -> [Key] {
             [
                 Key(person: item.person, date: item.time), Key(person: item.person, amount: item.amount),
@@ -21,6 +21,6 @@ extension OrderPairing {
             guard let earlier, orders.count > 1, !continued.contains(earlier) else { return false }
             return !isMost(orders.count(where: { !ownTraits.isDisjoint(with: traits($0)) }), of: orders.count)
         }
-        return lacking.filter { otherTills[origin($0)] == nil }
+        return Set(otherTills.values.joined().map(\.index))
     }
 }
