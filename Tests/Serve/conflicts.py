@@ -331,3 +331,17 @@ def test_a_file_that_is_missing_as_a_whole_can_be_cancelled(shop: Shop) -> None:
     await_totals(shop, {"ann": (2, 1100), "bo": (2, 2200)})
     run(shop, table, f"--send --answer {result['missing_files']['answers_to_cancel'][0]}")
     await_totals(shop, {"ann": (1, 1000), "bo": (1, 2000)})
+
+
+def test_the_latest_sent_reading_counts(shop: Shop) -> None:
+    start_with_uploads(shop)
+    mei, export = Uploader(shop), shop.folder / "till.csv"
+    mei.send(mei.read(mei.store({"week.csv": TAXED}), ["amount=Total"]))
+    for table in TAXED, TAXED.replace("\n10", "\n20").replace("03-1", "03-2"):
+        export.write_text(table)
+        shop.rfmd(f"import {export} --amount 'Total + Tax' --send")
+    await_totals(shop, dict.fromkeys(["c1", "c2", "c3"], (2, 24_000)))
+    upload = mei.read(mei.store({"week.csv": TAXED}))
+    expect(counts(upload["result"])[2], (3, "360.00"))
+    mei.send(mei.read(upload, ["amount=Total"]))
+    assert "amount=Total" in mei.read(mei.store({"week.csv": TAXED}))["answers"]

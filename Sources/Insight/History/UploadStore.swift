@@ -34,6 +34,7 @@ package struct UploadStore: Sendable {
         CREATE TABLE IF NOT EXISTS guests (at INTEGER PRIMARY KEY, count INTEGER, amount INTEGER);
         CREATE TABLE IF NOT EXISTS orders (
             layout INTEGER, at INTEGER, tag INTEGER, file INTEGER, PRIMARY KEY (layout, at, tag)) WITHOUT ROWID;
+        CREATE TABLE IF NOT EXISTS readings (layout TEXT PRIMARY KEY, files BLOB, answers BLOB);
         CREATE TABLE IF NOT EXISTS uploads (
             id TEXT UNIQUE, at INTEGER, author TEXT, files BLOB, sent INTEGER, new INTEGER, changed INTEGER,
             known INTEGER, doubts_amount INTEGER, layout TEXT, answers BLOB)
@@ -68,10 +69,28 @@ package struct UploadStore: Sendable {
                 record.author.map { .text($0) } ?? .none, Self.list(record.files), .number(record.isSent ? 1 : 0),
                 .number(record.new), .number(record.changed), .number(record.known),
                 .number(record.doubtsAmount ? 1 : 0), .text(record.layout), Self.list(record.answers))
+            if record.isSent { try database.run("DELETE FROM readings WHERE layout = ?", .text(record.layout)) }
             try database.run(
                 "DELETE FROM uploads WHERE rowid NOT IN (SELECT rowid FROM uploads ORDER BY rowid DESC LIMIT ?)",
                 .number(Int64(Self.capacity)))
         }
+    }
+
+    /// Notes how a command has read the files that it sent. That holds until the next sending of this layout.
+    package func save(answers: [String], files: [String], of layout: Digest) throws(DatabaseFailure) {
+        try open().run(
+            "REPLACE INTO readings VALUES (?, ?, ?)", .text(layout.description), Self.list(files), Self.list(answers))
+    }
+
+    /// Returns the files and answers of a command that has sent this layout since its latest upload.
+    package func laterReading(of layout: String?) throws(DatabaseFailure) -> UploadRecord? {
+        guard let layout, access(path, F_OK) == 0 else { return nil }
+        var record: UploadRecord?
+        try open().run("SELECT files, answers FROM readings WHERE layout = ?", .text(layout)) { row in
+            record = UploadRecord(id: "", time: 0, author: nil, files: Self.strings(row.bytes(0)))
+            record?.answers = Self.strings(row.bytes(1))
+        }
+        return record
     }
 
     package func guestSales() throws(DatabaseFailure) -> GuestSales {
@@ -165,7 +184,7 @@ package struct UploadStore: Sendable {
         try copy?.open().close()
         if let copy { try database.run("ATTACH ? AS earlier", .text(copy.path)) }
         try database.transaction { () throws(DatabaseFailure) in
-            for table in ["exports", "guests", "orders", "uploads"] {
+            for table in ["exports", "guests", "orders", "readings", "uploads"] {
                 try database.execute("DELETE FROM \(table)")
                 if copy != nil { try database.execute("INSERT INTO \(table) SELECT * FROM earlier.\(table)") }
             }

@@ -235,6 +235,7 @@ package struct ImportSender {
             try store.save(exportTimes: importer.correctedExportTimes)
             if let layout = options.layout {
                 for orders in importer.listedOrders { try store.save(orders, of: layout) }
+                if let (files, answers) = options.reading { try store.save(answers: answers, files: files, of: layout) }
             }
         } catch { return "\(warning): \(error.text)\n" }
         return ""

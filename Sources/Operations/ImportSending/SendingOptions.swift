@@ -7,6 +7,8 @@ package struct SendingOptions {
     package var shop: String?
     /// The digest of the tables' headers.
     package var layout: Digest?
+    /// The files' names, and the answers with which the next files of this layout are to be read.
+    package var reading: (files: [String], answers: [String])?
     /// Whether a first fit is published before the orders are sent.
     package var fitsFirst = false
     /// Whether the changes that the orders cause are emitted as events.

@@ -119,6 +119,7 @@ enum ImportCommand {
             try requireSendable(importer, configuration, imported.layout)
             var options = invocation.sendingOptions(configuration)
             (options.layout, options.loaded) = (imported.layout, imported.loaded)
+            options.reading = imported.readingToRemember(configuration.settings)
             let sender = ImportSender(configuration, options)
             let destination = try sender.prepare(importer, report: report)
             defer { destination.live.close() }

@@ -4,18 +4,20 @@ import History
 import Import
 import ImportSending
 import Model
+import Options
 import Settings
 
 extension ImportedFiles {
     private static let identifyingRoles: [ImportChoices.Role] = [.order, .buyer, .time, .amount, .quantity]
 
-    /// Throws if the latest upload with these headers chose other columns, and most of these orders seem to be new.
-    /// `compare` is called only in the first case, because it is slow.
+    /// Throws if neither the latest upload nor the latest sending with these headers chose these columns, and most of
+    /// these orders seem to be new. `compare` is called only in the first case, because it is slow.
     func requireEarlierColumns(_ settings: Settings, compare: () throws -> ImportComparison?) throws {
         if importer.replacesEarlierOrders { return }
-        guard let earlier = Self.earlierAnswers(for: layout, settings) else { return }
-        let before = try Self.columnOptions(among: earlier)
-        guard try before != Self.columnOptions(among: ImportAnswers.remembered(from: self)),
+        guard let uploaded = Self.uploadedAnswers(for: layout, settings) else { return }
+        let before = try Self.columnOptions(among: Self.earlierAnswers(for: layout, settings) ?? uploaded)
+        let own = try Self.columnOptions(among: ImportAnswers.remembered(from: self))
+        guard own != before, try own != Self.columnOptions(among: uploaded),
             let counts = try compare()?.counts, counts.new > counts.known + counts.changed
         else { return }
         let options = before.isEmpty ? "without options" : "with \(before)"
@@ -26,8 +28,19 @@ extension ImportedFiles {
                 + "If the shop holds nothing but that import, you can instead set it up anew in an empty folder")
     }
 
-    /// Returns the answers of the latest upload with this layout, or nil if there was none.
+    func readingToRemember(_ settings: Settings) -> (files: [String], answers: [String]) {
+        let names = invocation.operands.map { String($0.split(separator: "/").last ?? "") }
+        // If the shop's zone is corrected, later uploads must follow it.
+        return (names, ImportAnswers.remembered(from: self).filter { $0 != "zone=\(settings.time.zone.value)" })
+    }
+
+    /// Returns the answers with which this layout was last sent, or nil if none are known.
     static func earlierAnswers(for layout: Digest?, _ settings: Settings) -> [String]? {
+        let later = try? UploadStore(in: settings.cockpit.folder.value).laterReading(of: layout?.description)
+        return later?.answers ?? uploadedAnswers(for: layout, settings)
+    }
+
+    private static func uploadedAnswers(for layout: Digest?, _ settings: Settings) -> [String]? {
         let uploads = (try? UploadStore(in: settings.cockpit.folder.value).all()) ?? []
         return uploads.first { $0.isSent && $0.layout == layout?.description }?.answers
     }

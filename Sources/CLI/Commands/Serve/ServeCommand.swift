@@ -126,6 +126,7 @@ enum ServeCommand {
             let files = try pending.read()
             var options = invocation.sendingOptions(configuration)
             options.layout = files.layout
+            options.reading = files.readingToRemember(configuration.settings)
             let sender = try ImportSender(configuration.withEdits(), options)
             let destination = try sender.prepare(files.importer, report: printOut)
             defer { destination.live.close() }
@@ -147,14 +148,12 @@ enum ServeCommand {
 
     /// Overview then shows a doubt about the amount, and the first upload of such a file is read in the same way.
     private static func logAsUpload(_ files: ImportedFiles, _ comparison: ImportComparison, _ settings: Settings) {
-        let names = files.invocation.operands.map { String($0.split(separator: "/").last ?? "") }
+        let (names, answers) = files.readingToRemember(settings)
         var record = UploadRecord(
             id: "\(Digest.random())", time: TrustedClock().now(), author: "rfmd serve", files: names)
         (record.isSent, record.doubtsAmount) = (true, files.importer.doubtsAmount)
         (record.new, record.changed, record.known) = comparison.counts
-        (record.layout, record.answers) = (files.layout?.description ?? "", ImportAnswers.remembered(from: files))
-        // If the shop's zone is corrected, later uploads must follow it.
-        record.answers.removeAll { $0 == "zone=\(settings.time.zone.value)" }
+        (record.layout, record.answers) = (files.layout?.description ?? "", answers)
         do { try UploadStore(in: settings.cockpit.folder.value).save(record) } catch {
             printError("rfmd serve: the import is missing from the list of uploads: \(error.text)\n")
         }

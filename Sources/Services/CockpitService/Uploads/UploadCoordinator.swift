@@ -196,7 +196,8 @@ final class UploadCoordinator: UploadService {
         let (records, layout) = (self.records, job.layout)
         job.upload.hasKnownLayout = result.hasKnownLayout || records.contains { $0.isSent && $0.layout == layout }
         if exchange(&job.wantsRememberedAnswers, with: false),
-            let earlier = records.first(where: { $0.layout == job.layout }), !earlier.answers.isEmpty
+            let earlier = (try? store.laterReading(of: layout)) ?? records.first(where: { $0.layout == layout }),
+            !earlier.answers.isEmpty
         {
             job.upload.answers = earlier.answers(for: job.upload.files.map(\.name))
             job.upload.hasRememberedAnswers = true
