@@ -143,7 +143,8 @@ struct OrderPairing {
             let purchases = Dictionary(grouping: new + old, by: Self.purchase)
             let habits = own.count { purchases[Self.purchase($0), default: []].count >= Self.several }
             if isMost(habits, of: own.count) { return }
-            let keepsAmounts = trial.pairs.contains { $0.new.amount == $0.old.amount || regrouped[$0.new.index] != nil }
+            let kept = trial.pairs.count { $0.new.amount == $0.old.amount || regrouped[$0.new.index] != nil }
+            let keepsAmounts = isMost(kept, of: trial.pairs.count)
             let sharesNumbers = own[0].isNumbered && found.count >= Self.several
             guard keepsAmounts || sharesNumbers || conflicts.answers.isSame[.zone] != nil else { return }
             isLikely = Set(own.map(\.amount)).count >= Self.several
@@ -260,7 +261,8 @@ struct OrderPairing {
     }
 
     private func isRewritten(_ pair: Pair) -> Bool {
-        counts(pair.old) && pair.new.amount != pair.old.amount && date(pair.new.time) != date(pair.old.time)
+        counts(pair.old) && !isJoinedLater(pair.new) && pair.new.amount != pair.old.amount
+            && date(pair.new.time) != date(pair.old.time)
     }
 
     /// One export may have the buyer's address where another has their number, or may not name them at all.
