@@ -87,7 +87,7 @@ def test_a_manager_takes_back_an_upload_without_a_grace_period(shop: Shop) -> No
     Uploader(shop, "eve", "editor").call("POST", f"/{offer['id']}/undo", status=403)
     expect(manager.call("POST", "/another/undo", status=409)["code"], "stale")
     manager.call("POST", f"/{offer['id']}/undo")
-    shop.await_log("code=import_undone person=mei")
+    shop.await_log("code=import_undone person=token:mei")
     check_corrections(shop)
     listed = manager.call("GET", "")
     expect((listed["undo"], listed["current"], listed["latest"]), (None, None, []))
