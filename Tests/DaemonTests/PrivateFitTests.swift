@@ -26,6 +26,9 @@ import Worker
     private final class ChangingShard: ShardProvider {
         let state = Mutex<StaticShard?>(nil)
         let now = Mutex<Int64>(0)
+        let queries = Mutex(0)
+        /// This cockpit forgets its results during the query with this number.
+        let interruption = Mutex<(query: Int, cockpit: Cockpit)?>(nil)
 
         var shardCount: Int { 1 }
         var status: FollowerStatus { state.withLock { $0?.status } ?? FollowerStatus() }
@@ -36,6 +39,9 @@ import Worker
             _ visit: @escaping @Sendable (ShardView) -> Void, finally: @escaping @Sendable ([Int32]) -> Void
         ) {
             guard let shard = state.withLock({ $0 }) else { return finally([0]) }
+            queries.withLock { $0 += 1 }
+            let count = queries.withLock { $0 }
+            if let due = interruption.withLock({ $0 }), due.query == count { due.cockpit.forgetResults() }
             shard.queryShards(visit, finally: finally)
         }
     }
@@ -70,6 +76,27 @@ import Worker
         let shards = FollowedShards()
         shards.start([shard] + others)
         return Cockpit(shards, options)
+    }
+
+    /// Counts the queries of `work`, and repeats it on a cockpit that forgets its results during the last of them.
+    private func interrupt(_ work: (Cockpit) throws -> Void) throws -> (cockpit: Cockpit, extraQueries: Int) {
+        try load(customers: 50)
+        try work(cockpit())
+        let last = 2 * shard.queries.withLock { $0 }
+        let interrupted = cockpit()
+        shard.interruption.withLock { $0 = (last, interrupted) }
+        try work(interrupted)
+        return (interrupted, shard.queries.withLock { $0 } - last)
+    }
+
+    @Test func aFitOfAReplacedStateIsDropped() throws {
+        let outcome = try interrupt { $0.fitter.refresh() }
+        #expect(try outcome.cockpit.fitter.displayFit().fit?.customers == nil)
+    }
+
+    @Test func aScanOfAReplacedStateIsRepeated() throws {
+        let outcome = try interrupt { _ = try $0.aggregatesCache.current() }
+        #expect(outcome.extraQueries > 0)
     }
 
     /// Advances the clock, lets the cockpit refit if a refit is due, and returns the number of customers in its fit.

@@ -16,6 +16,8 @@ package final class Fitter: Sendable {
         var compiled: (version: Digest, rules: Ruleset)?
         /// The interval during which background refreshes are skipped. While a refresh is running, it is unbounded.
         var pause: Range<Int64> = 0..<0
+        /// A fit that began before a removal may have read the former state, so it is dropped.
+        var removals = 0
     }
 
     package let shards: AllShards
@@ -38,7 +40,7 @@ package final class Fitter: Sendable {
 
     package func setHorizon(_ days: Int64?) { horizon.withLock { $0 = days } }
 
-    package func forgetDisplayOnlyFit() { state.withLock { $0 = State() } }
+    package func forgetDisplayOnlyFit() { state.withLock { $0 = State(removals: $0.removals + 1) } }
 
     /// Makes a new fit for `rules` that also covers `others`. If `horizon` is nil, the configured horizon is used.
     package func fit(
@@ -103,8 +105,11 @@ package final class Fitter: Sendable {
 
     /// Makes a new display-only fit. If a shard is unavailable, the previous fit stays until the next attempt.
     private func makeDisplayOnlyFit() {
+        let removalsBefore = state.withLock { $0.removals }
         let customers = shards.customerCount
         guard let active = try? shards.activeRules(), let fit = try? fit((active.version, active.rules)) else { return }
-        state.withLock { ($0.latest, $0.compiled) = ((fit, now(), customers), nil) }
+        state.withLock { state in
+            if state.removals == removalsBefore { (state.latest, state.compiled) = ((fit, now(), customers), nil) }
+        }
     }
 }

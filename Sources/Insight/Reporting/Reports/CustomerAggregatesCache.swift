@@ -12,6 +12,8 @@ package final class CustomerAggregatesCache: Sendable {
         var problem: Problem?
         /// The number of finished scans, including those that failed.
         var finishedScans = 0
+        /// A scan that began before a removal may have read the former state, so its result is dropped.
+        var removals = 0
         var isScanning = false
         var isSaving = false
     }
@@ -84,7 +86,10 @@ package final class CustomerAggregatesCache: Sendable {
     }
 
     package func removeAll() {
-        state.withLock { $0.aggregates = nil }
+        state.withLock { state in
+            (state.aggregates, state.problem) = (nil, nil)
+            state.removals += 1
+        }
         selections.removeAll()
         portraits.removeAll()
         changes.removeAll()
@@ -103,6 +108,7 @@ package final class CustomerAggregatesCache: Sendable {
 
     private func scan() {
         SystemThread.lowerPriority()
+        let removalsBefore = state.withLock { $0.removals }
         let result: Result<CustomerAggregates, Problem>
         do throws(Problem) {
             result = .success(try AggregateScan(followUp: condition, try fitter.displayFit()).run(shards))
@@ -110,6 +116,7 @@ package final class CustomerAggregatesCache: Sendable {
         let maySave = state.withLock { state in
             state.finishedScans += 1
             state.isScanning = false
+            if state.removals != removalsBefore { return false }
             switch result {
             case .success(let aggregates): (state.aggregates, state.problem) = (aggregates, nil)
             case .failure(let problem): (state.aggregates, state.problem) = (nil, problem)
