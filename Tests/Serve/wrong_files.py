@@ -128,6 +128,7 @@ def test_the_command_reports_an_undo_that_fails_halfway(shop: Shop) -> None:
     manager = open_shop(shop)
     upload_wrong_file(manager)
     expect_words(shop.rfmd("undo --yes", status=1), "is not finished")
+    manager.call("POST", "/another/undo", status=409)
     offer = manager.call("GET", "")["undo"]
     assert offer["running"] and offer["problem"], offer
     shop.kill()
@@ -451,7 +452,8 @@ def expire(shop: Shop, days: int, **settings: object) -> None:
     till.go_to(START)
     till.send(till.export(first_fit.HISTORY, START, announces=False))
     till.go_to(START + days * DAY - HOUR)
-    expect_words(shop.rfmd("undo", status=64), "The latest import is week.csv", "stay withdrawn", "its results")
+    prompt = shop.rfmd("undo", status=64)
+    expect_words(prompt, "The latest import is week.csv", "stay withdrawn", "its results", "taking it back changes")
     till.go_to(START + days * DAY + HOUR)
     expect_words(shop.rfmd("undo --yes", status=1), ABSENT)
     shop.wait_for("the deletion", lambda: not copy.exists())

@@ -76,12 +76,11 @@ package struct UndoPoint: Sendable {
     }
 
     package func requestUndo(of id: String, by person: String) throws(TextFailure) {
-        obstacle.remove()
-        if requester != nil && noted?.id == id { return }
+        if requester != nil && noted?.id == id { return obstacle.remove() }
         let held = try lock(waits: false)
         defer { withExtendedLifetime(held) {} }
         guard latest?.id == id else { throw TextFailure(text: Self.absence) }
-        failure.remove()
+        for file in [failure, obstacle] { file.remove() }
         try write(person, to: request)
     }
 

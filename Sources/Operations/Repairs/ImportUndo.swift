@@ -32,12 +32,15 @@ package struct ImportUndo {
         (self.configuration, point) = (configuration, UndoPoint(configuration.settings))
     }
 
+    /// The embedded log, or nil if this shop's imports cannot be taken back.
+    package var log: LocalLog? { configuration.settings.routesCustomers ? configuration.localLog() : nil }
+
     /// Call this before an import's first write, and keep the result until its last. An import that is repeated, as
     /// after it has broken off, keeps the backup from before its first attempt.
     package func prepare(forFiles paths: [String], options: [String], _ reporter: Reporter, report: (String) -> Void)
         throws(TextFailure) -> FileLock?
     {
-        guard let log = configuration.localLog(), configuration.settings.routesCustomers else { return nil }
+        guard let log else { return nil }
         let lock = try point.lock(waits: true)
         if point.requester != nil {
             throw TextFailure(text: "nothing was sent: the latest import is being taken back. Try again afterwards")
@@ -80,7 +83,7 @@ package struct ImportUndo {
     /// whatever it has left undone.
     package func takeBack(_ latest: UndoableImport, _ reporter: Reporter) throws {
         try point.requestUndo(of: latest.id, by: "rfmd undo")
-        let (log, deadline) = (configuration.localLog(), TrustedClock.monotonic() + Self.waitMinutes * 60_000)
+        let (log, deadline) = (self.log, TrustedClock.monotonic() + Self.waitMinutes * 60_000)
         while log?.isServed == true, let running = point.latest, running.isRunning {
             let timeout = "it takes over \(Self.waitMinutes) minutes: 'rfmd status' may say why"
             if let reason = running.problem ?? (TrustedClock.monotonic() > deadline ? timeout : nil) {

@@ -15,16 +15,16 @@ import Worker
 enum UndoCommand {
     static func run(_ invocation: Invocation) throws {
         let configuration = try invocation.configuration()
-        guard let log = configuration.localLog(), configuration.settings.routesCustomers else {
+        let (undo, point) = (ImportUndo(configuration), UndoPoint(configuration.settings))
+        guard let log = undo.log else {
             throw invocation.failure(
                 "this needs a data folder, and 'identity' or 'erasure'. On Kafka, use 'rfmd restore --without-imports'")
         }
-        let (undo, point) = (ImportUndo(configuration), UndoPoint(configuration.settings))
         if invocation.flags.contains("scheduled") { return try undo.run(.terminal) }
         guard let latest = point.latest else { throw invocation.failure(UndoPoint.absence) }
         let files = latest.files.joined(separator: ", ")
         printOut("The latest import is \(files), from \(CivilTime.text(latest.time)).\n\(ImportUndo.whatStays)\n")
-        try invocation.confirm("Take it back?")
+        try invocation.confirm("Take it back?", risk: "taking it back changes the shop's data")
         if log.isServed { printError("Waiting for the running rfmd.\n") }
         try undo.takeBack(latest, .terminal)
         if log.isServed { return printOut("The import is taken back.\n") }

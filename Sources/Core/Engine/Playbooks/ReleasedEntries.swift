@@ -22,6 +22,8 @@ struct ReleasedEntries: Equatable {
 
     /// Precedes the playbook's name in a period that releases nothing, and serves `mayBeRepeated`.
     private static let undonePrefix = "undone "
+    /// How long after an undo the right file is expected.
+    private static let correctionMilliseconds: Int64 = 14 * CivilTime.millisecondsPerDay
 
     var isEmpty: Bool { releases.isEmpty && countedSince.isEmpty }
 
@@ -71,7 +73,7 @@ struct ReleasedEntries: Equatable {
         }
         let (from, to) = (period.lowerBound, period.upperBound)
         for source in rules.playbooks.map(\.source) where source.onceTime == nil {
-            let expiry = to + 14 * CivilTime.millisecondsPerDay + source.wait
+            let expiry = to + Self.correctionMilliseconds + source.wait
             if from + source.again >= expiry { continue }
             releases.append(Release(playbook: Self.undonePrefix + source.name, from: from, to: to, expiry: expiry))
         }
