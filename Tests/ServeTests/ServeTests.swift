@@ -28,6 +28,7 @@ import Testing
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func aWrongFileIsTakenBackDespiteKills() throws { try run("wrong_files") }
+    @Test func anUndoChoosesItsImportWaitsAndReportsLosses() throws { try run("undo_points") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }
     @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
     @Test func aLeapOfTheClockWaitsForConfirmation() throws { try run("clock_leaps") }

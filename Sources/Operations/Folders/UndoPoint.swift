@@ -34,6 +34,8 @@ package struct UndoPoint: Sendable {
     private var request: NoteFile { NoteFile("\(folder)/request") }
     private var failure: NoteFile { NoteFile("\(folder)/failure") }
     private var obstacle: NoteFile { NoteFile("\(folder)/obstacle") }
+    /// Holds the digest of the latest import's files, until they have been sent in full.
+    package var unfinished: NoteFile { NoteFile("\(folder)/unfinished") }
 
     /// Who has asked for the undo, until it has ended.
     package var requester: String? { request.text }
@@ -72,7 +74,11 @@ package struct UndoPoint: Sendable {
     /// Describes the import whose backup is written next. Even an unfinished backup then expires.
     package func begin(id: String, files: [String]) throws(TextFailure) {
         discard()
-        try write(([id, String(TrustedClock().now())] + files).joined(separator: "\n"), to: note)
+        try describe(id: id, files: files, time: TrustedClock().now())
+    }
+
+    package func describe(id: String, files: [String], time: Int64) throws(TextFailure) {
+        try write(([id, String(time)] + files).joined(separator: "\n"), to: note)
     }
 
     package func requestUndo(of id: String, by person: String) throws(TextFailure) {
@@ -108,7 +114,7 @@ package struct UndoPoint: Sendable {
     /// request goes last, because it keeps the next import out.
     package func discard() {
         discardBackup()
-        for file in [note, failure, obstacle, request] { file.remove() }
+        for file in [note, unfinished, failure, obstacle, request] { file.remove() }
         _ = FileReplacement.syncFolder(folder)
     }
 

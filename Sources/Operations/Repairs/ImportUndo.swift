@@ -35,18 +35,33 @@ package struct ImportUndo {
     /// The embedded log, or nil if this shop's imports cannot be taken back.
     package var log: LocalLog? { configuration.settings.routesCustomers ? configuration.localLog() : nil }
 
-    /// Call this before an import's first write, and keep the result until its last. An import that is repeated, as
-    /// after it has broken off, keeps the backup from before its first attempt.
-    package func prepare(forFiles paths: [String], options: [String], _ reporter: Reporter, report: (String) -> Void)
-        throws(TextFailure) -> FileLock?
-    {
-        guard let log else { return nil }
+    /// Makes a backup, and calls `send`. The former backup stays for a list of refusals, which no undo takes back, and
+    /// for the same files if they have the same answers or their sending broke off.
+    package func backUpAndSend(
+        files paths: [String], answers: [String], hasOnlyRefusals: Bool, _ reporter: Reporter,
+        report: (String) -> Void, send: () throws -> Int
+    ) throws -> Int {
+        guard let log else { return try send() }
         let lock = try point.lock(waits: true)
+        defer { withExtendedLifetime(lock) {} }
         if point.requester != nil {
             throw TextFailure(text: "nothing was sent: the latest import is being taken back. Try again afterwards")
         }
-        let id = ((try? Self.digest(of: paths, options)) ?? .random()).description
-        if point.latest?.id == id { return lock }
+        if hasOnlyRefusals && point.latest != nil { return try send() }
+        let contents = ((try? Self.digest(of: paths)) ?? .random()).description
+        let id = Digest(of: Array(([contents] + answers).joined(separator: "\n").utf8)).description
+        if let latest = point.latest, latest.id == id || point.unfinished.text == contents {
+            try point.describe(id: id, files: latest.files, time: latest.time)
+        } else {
+            begin(id: id, paths, log, reporter, report: report)
+            point.unfinished.write(contents)
+        }
+        let count = try send()
+        point.unfinished.remove()
+        return count
+    }
+
+    private func begin(id: String, _ paths: [String], _ log: LocalLog, _ reporter: Reporter, report: (String) -> Void) {
         do {
             try point.begin(id: id, files: paths.map { String($0.split(separator: "/").last ?? "") })
             try saveBackup(of: log, reporter)
@@ -56,13 +71,12 @@ package struct ImportUndo {
             point.discard()
             report("Warning: this import cannot be taken back: \(failureText(error))\n")
         }
-        return lock
     }
 
     /// Returns nil if a file cannot be read a second time.
-    private static func digest(of paths: [String], _ options: [String]) throws -> Digest? {
+    private static func digest(of paths: [String]) throws -> Digest? {
         if paths.contains(where: StreamFile.isStream) { return nil }
-        var sum = Digest(of: Array(options.joined(separator: "\n").utf8))
+        var sum = Digest.zero
         for path in paths { try StreamFile.copy(path) { sum = Digest(of: $0, seed: sum.low) } }
         return sum
     }

@@ -134,9 +134,7 @@ enum ImportCommand {
                     try comparison ?? ImportComparison(importer, configuration, destination.live, options)
                 }
             }
-            let undoLock = sends ? try imported.prepareUndo(configuration, report: report) : nil
-            defer { withExtendedLifetime(undoLock) {} }
-            if sends { sent = try sender.send(importer, to: destination, report: report) }
+            if sends { sent = try imported.send(with: sender, to: destination, configuration, report: report) }
             isFitMissing = sends && !invocation.printsImportAsJSON && sender.isFitMissing
             let sendsSilentOrders = sends && !invocation.operands.isEmpty && !invocation.flags.contains("announce")
             suggestsAnnouncing = sendsSilentOrders && !invocation.printsImportAsJSON && sender.livesOnFiles

@@ -1,8 +1,8 @@
 // `rfmd undo` takes back the latest import. A running `rfmd serve` does the work, and otherwise the command itself.
 import Cockpit
 import Config
-import Disk
 import Folders
+import Import
 import ImportSending
 import LocalLog
 import Model
@@ -34,10 +34,17 @@ enum UndoCommand {
 }
 
 extension ImportedFiles {
-    /// Keep the result until the files are sent.
-    func prepareUndo(_ configuration: Configuration, report: (String) -> Void) throws -> FileLock? {
+    /// Sends the files so that they can be taken back, and returns the number of events.
+    func send(
+        with sender: ImportSender, to destination: ImportSender.Destination, _ configuration: Configuration,
+        report: @escaping (String) -> Void
+    ) throws -> Int {
         let paths = try invocation.operands.flatMap { try DiskFile.paths(at: $0).tables } + invocation.customerFiles
-        return try ImportUndo(configuration).prepare(
-            forFiles: paths, options: ImportAnswers.remembered(from: self), .terminal, report: report)
+        // These answers are not remembered for the next export, but they change what this one does.
+        let particular = ["earlier", "column", "exported"].flatMap { invocation.all($0) }
+        return try ImportUndo(configuration).backUpAndSend(
+            files: paths, answers: ImportAnswers.remembered(from: self) + particular,
+            hasOnlyRefusals: importer.hasOnlyRefusals, .terminal, report: report,
+            send: { try sender.send(importer, to: destination, report: report) })
     }
 }

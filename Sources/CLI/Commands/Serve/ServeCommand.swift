@@ -135,9 +135,7 @@ enum ServeCommand {
                 ? try? ImportComparison(files.importer, configuration, destination.live, options) : nil
             printOut(comparison?.layoutWarning ?? "")
             try files.requireEarlierColumns(configuration.settings) { comparison }
-            let undoLock = try files.prepareUndo(configuration, report: printOut)
-            defer { withExtendedLifetime(undoLock) {} }
-            _ = try sender.send(files.importer, to: destination, report: printOut)
+            _ = try files.send(with: sender, to: destination, configuration, report: printOut)
             if let comparison { logAsUpload(files, comparison, configuration.settings) }
             return files
         } catch {

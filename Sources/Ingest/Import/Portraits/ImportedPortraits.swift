@@ -201,6 +201,15 @@ final class ImportedPortraits {
         }
     }
 
+    /// Whether the profiles hold nothing but refusals, and the contacts of those who refuse.
+    var hasOnlyRefusals: Bool {
+        let refusers = Set(profiles.filter { !refusals(of: $0).isEmpty }.map(\.customer))
+        return profiles.allSatisfy { profile in
+            let others = profileValues[profile.values].filter { schema.attributes[Int($0.field)].type != .contact }
+            return refusers.contains(profile.customer) && others.count == refusals(of: profile).count
+        }
+    }
+
     func appendAttributes(of profile: Profile, onlyRefusedConsents: Bool, to buffer: ByteBuffer) {
         appendAttributes(
             onlyRefusedConsents ? refusals(of: profile)[...] : profileValues[profile.values], hidesContacts: false,

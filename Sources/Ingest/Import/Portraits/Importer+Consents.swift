@@ -29,6 +29,9 @@ extension OrderReader {
 }
 
 extension Importer {
+    /// Whether the files only say who has opted out.
+    package var hasOnlyRefusals: Bool { tables.isEmpty && latestOrderTime == nil && portraits.hasOnlyRefusals }
+
     /// Adds an error for each consent column that has a value of unknown meaning.
     func refuseUnknownConsents(_ refusals: Refusals) {
         for case let refusal? in portraits.columns.flatMap(\.consents).map(\.unknownValues) { refusals.add(refusal) }
