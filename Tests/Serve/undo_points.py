@@ -50,3 +50,38 @@ def test_other_answers_continue_an_unfinished_import(shop: Shop) -> None:
     send(shop, text, "--earlier missing=cancel")
     undo(shop)
     expect(shop.totals(), shop.ledger.totals())
+
+
+def test_an_undo_waits_until_the_import_is_read(shop: Shop) -> None:
+    """The request is there before the daemon starts, as after a kill during that wait."""
+    open_shop(shop, destinations=[])
+    shop.stop()
+    send(shop, table(*LARGE))
+    (shop.data / "snapshots/undo/request").write_text("rfmd undo")
+    shop.start()
+    shop.wait_for("the undo", lambda: "code=import_undone" in shop.log or "code=undo_failed" in shop.log)
+    assert "code=undo_failed" not in shop.log
+    expect(shop.totals(), shop.ledger.totals())
+
+
+def lose_an_order_during_an_undo(shop: Shop) -> None:
+    library = build_library("Tests/Serve/undo_kill.c", shop.folder)
+    shop.environment |= {"LD_PRELOAD": library, "RFMD_KILL_AT": "20", "RFMD_KILL_ONLY_CHILD": "1"}
+    upload_wrong_file(open_shop(shop))
+    shop.sell(1)
+    shop.rfmd("undo --yes", status=1)
+    shop.kill()
+    del shop.environment["RFMD_KILL_AT"]
+    with contextlib.closing(sqlite3.connect(shop.data / "log.db")) as log, log:
+        log.execute("UPDATE partitions SET first = next WHERE topic = 'shop.events'")
+
+
+def test_a_resumed_undo_prints_its_losses(shop: Shop) -> None:
+    lose_an_order_during_an_undo(shop)
+    expect_words(shop.rfmd("undo --yes"), "shop.events: records between", "rfmd resume")
+
+
+def test_a_resumed_undo_logs_its_losses(shop: Shop) -> None:
+    lose_an_order_during_an_undo(shop)
+    shop.start()
+    expect_words(shop.log, "code=undo_lost_records", "shop.events: records between")

@@ -44,7 +44,9 @@ def await_totals(shop: Shop, wanted: dict[str, tuple[int, int]]) -> None:
 
 
 def undo(shop: Shop) -> None:
-    expect_words(shop.rfmd("undo --yes"), "Messages that were sent cannot be taken back", "The import is taken back")
+    output = shop.rfmd("undo --yes")
+    expect_words(output, "Messages that were sent cannot be taken back", "The import is taken back")
+    assert "are missing" not in output, output
 
 
 def matching(shop: Shop, rule: str) -> list[str]:
@@ -406,7 +408,7 @@ def test_a_sending_that_broke_off_and_its_repetition_go_together(shop: Shop) -> 
     shop.kill()
     shop.start()
     manager.upload(files)
-    shop.wait_for("the undo", lambda: "has not read the whole import" not in shop.rfmd("undo --yes", None), every=2)
+    undo(shop)
     expect(manager.call("GET", "")["undo"], None)
     await_totals(shop, shop.ledger.totals())
 

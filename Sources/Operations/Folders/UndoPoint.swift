@@ -34,6 +34,7 @@ package struct UndoPoint: Sendable {
     private var request: NoteFile { NoteFile("\(folder)/request") }
     private var failure: NoteFile { NoteFile("\(folder)/failure") }
     private var obstacle: NoteFile { NoteFile("\(folder)/obstacle") }
+    private var lossNote: NoteFile { NoteFile("\(folder)/losses") }
     /// Holds the digest of the latest import's files, until they have been sent in full.
     package var unfinished: NoteFile { NoteFile("\(folder)/unfinished") }
 
@@ -74,6 +75,7 @@ package struct UndoPoint: Sendable {
     /// Describes the import whose backup is written next. Even an unfinished backup then expires.
     package func begin(id: String, files: [String]) throws(TextFailure) {
         discard()
+        lossNote.remove()
         try describe(id: id, files: files, time: TrustedClock().now())
     }
 
@@ -102,6 +104,16 @@ package struct UndoPoint: Sendable {
     package func setObstacle(_ reason: String?) {
         guard let reason else { return obstacle.remove() }
         if obstacle.text != reason { obstacle.write(reason) }
+    }
+
+    /// What the latest undo could not read again. It stays until the next import, so that a waiting command finds it.
+    package var losses: [String] { (lossNote.text ?? "").split(separator: "\n").map(String.init) }
+
+    /// Keeps those of an earlier attempt, which may have removed their traces.
+    package func addLosses(_ found: [String]) {
+        let known = losses
+        let added = found.filter { !known.contains($0) }
+        if !added.isEmpty { try? write((known + added).joined(separator: "\n"), to: lossNote) }
     }
 
     package func discardBackup() {

@@ -117,6 +117,12 @@ package struct ImportUndo {
         }
     }
 
+    /// Returns true if the daemon must read the rest of the import before the undo can begin.
+    package func needsDaemon() throws -> Bool {
+        guard point.hasBackup, try !hasBegun() else { return false }
+        return try !LiveRestorePorts(configuration, .terminal).hasAppliedImports(configuration.outputs)
+    }
+
     /// Restores the backup if that was requested, and leaves the request. The daemon must be stopped, but the other
     /// services may run. If this is interrupted, it can be run again.
     package func run(_ reporter: Reporter) throws {
@@ -129,10 +135,20 @@ package struct ImportUndo {
         (options.undoesImports, options.acceptsLoss) = (true, try hasBegun())
         let restore = try Restore(options, ports, open: BackupReader.opener(point.backup))
         try ports.checkTopics(restore.plan)
+        point.addLosses(Self.losses(of: restore.plan))
         try ports.run(restore) {
             try ports.supersedeDeadLetters(of: restore)
             try ports.removeUndoneImport(of: restore)
         }
+    }
+
+    /// Only an undo that has begun goes on in spite of these.
+    private static func losses(of plan: RestorePlan) -> [String] {
+        var losses = plan.losses
+        losses += plan.doubts.map { "possibly \($0)" }
+        losses += plan.unreadable.map { "\($0): what rfmd wrote since the import cannot be read" }
+        if plan.pausesActions { losses.append("opt-outs may be among them, so actions are paused until 'rfmd resume'") }
+        return losses
     }
 
     /// Call this after `run` has failed. It drops the request, unless the undo has changed the shop and must be finished.

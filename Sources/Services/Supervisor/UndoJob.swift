@@ -30,9 +30,12 @@ final class UndoJob {
     private var replacedAfter: Int64 = 0
     /// After the restore, until when the undo waits for the cockpit, in monotonic ms. It keeps imports out meanwhile.
     private var waitsUntil: Int64?
+    /// Before the restore, until when the daemon may read the rest of the import, in monotonic ms.
+    private var readsUntil: Int64?
 
     private static let retryMilliseconds: Int64 = 15_000
     private static let patienceSeconds = 3_600
+    private static var endOfPatience: Int64 { TrustedClock.monotonic() + Int64(patienceSeconds) * 1_000 }
 
     init(_ services: HostedServices, _ board: StatusBoard, _ jobs: NightlyJobs, _ logger: Logger) {
         (daemon, cockpit) = (services.daemon, services.cockpit)
@@ -48,6 +51,7 @@ final class UndoJob {
         let point = UndoPoint(settings)
         if let waitsUntil { return endIfShown(point, isOverdue: TrustedClock.monotonic() > waitsUntil) }
         if !isRunning, TrustedClock.monotonic() >= retryAt, let person = point.requester {
+            if awaitsDaemon(configuration) { return }
             replacedAfter = min(point.latest?.time ?? .min, TrustedClock().now())
             requester = person
             jobs.stop()
@@ -64,12 +68,25 @@ final class UndoJob {
         } catch { finish((false, error.text), configuration) }
     }
 
+    /// If the daemon fails or takes too long, the wait ends, and the restore refuses the undo.
+    private func awaitsDaemon(_ configuration: Configuration) -> Bool {
+        let deadline = readsUntil ?? Self.endOfPatience
+        let mayWait = daemon.problem == nil && TrustedClock.monotonic() < deadline
+        let waits = mayWait && (try? ImportUndo(configuration).needsDaemon()) == true
+        readsUntil = waits ? deadline : nil
+        return waits
+    }
+
     private func finish(_ ending: Ending, _ configuration: Configuration) {
         let person = [("person", requester ?? "")]
         (child, requester) = (nil, nil)
         if ending.hasSucceeded {
             UndoPoint(configuration.settings).setObstacle(nil)
-            waitsUntil = TrustedClock.monotonic() + Int64(Self.patienceSeconds) * 1_000
+            waitsUntil = Self.endOfPatience
+            let losses = UndoPoint(configuration.settings).losses.joined(separator: "; ")
+            if !losses.isEmpty {
+                logger.warning(.undoLostRecords, "other records are missing after the undo", [("losses", losses)])
+            }
         } else {
             let reason = String((ending.output.split(separator: "\n").last ?? "").trimmingPrefix("rfmd undo: "))
             logger.log(

@@ -188,4 +188,5 @@ package enum LogCode: String, Sendable, CaseIterable {
     case uploadNotRecorded = "upload_not_recorded"
     case importUndone = "import_undone"
     case undoFailed = "undo_failed"
+    case undoLostRecords = "undo_lost_records"
 }

@@ -26,6 +26,10 @@ enum UndoCommand {
         printOut("The latest import is \(files), from \(CivilTime.text(latest.time)).\n\(ImportUndo.whatStays)\n")
         try invocation.confirm("Take it back?", risk: "taking it back changes the shop's data")
         if log.isServed { printError("Waiting for the running rfmd.\n") }
+        defer {
+            let losses = point.losses.map { "  \($0)\n" }.joined()
+            if !losses.isEmpty { printError("Warning: other records are missing after the undo:\n\(losses)") }
+        }
         try undo.takeBack(latest, .terminal)
         if log.isServed { return printOut("The import is taken back.\n") }
         printOut("The import is taken back. rfmd corrects its subscribers after its next start.\n")

@@ -30,31 +30,10 @@ extension Restore {
         }
         let found = UndoneImport(period: backup.time...now, offsets: start..<end, timestamps: times ?? now...now)
         if let begun = published.undoneImports.first(where: { $0.record.key == found.record.key }) { return begun }
-        try require(hasApplied(requestsUpTo: end), "rfmd has not read the whole import yet: let it run, and try again")
+        try require(
+            cluster.hasAppliedImports(topics), "rfmd has not read the whole import yet: let it run, and try again")
         lasting.add(found.record)
         return found
-    }
-
-    /// An import's opt-outs stay only if they have reached the contact ledger. After an interrupted undo, which has
-    /// checked that, the topics that show it may be empty.
-    private func hasApplied(requestsUpTo end: Int64) throws -> Bool {
-        var isApplied = true
-        try cluster.scan(topics.intake) { record, _ in
-            guard case .positions(let source, let offsets)? = record.intakeState else { return }
-            if source == topics.requests { isApplied = offsets.allSatisfy { $0 >= end } }
-        }
-        var next: [Int32: Int64] = [:]
-        try cluster.scan(topics.journal) { record, shard in
-            let batch = record.value?.withUnsafeBytes { JournalRecord($0) }
-            next[shard] = batch?.offsets[topics.events]
-        }
-        for (shard, offset) in next.sorted(by: { $0.key < $1.key }) {
-            let events = TopicPartition(topic: topics.events, partition: shard)
-            if try cluster.first(in: events, from: offset, where: { $0.has(header: "rfm-backfill") }) != nil {
-                return false
-            }
-        }
-        return isApplied
     }
 
     /// Refuses a state from between an import and its undo. The shards may come from snapshots, which have their own times.
@@ -67,6 +46,30 @@ extension Restore {
                 "this state holds an import that was taken back at \(CivilTime.text(earlier.period.upperBound)): "
                     + "choose an older or a newer backup, or use --accept-loss to get the import back")
         }
+    }
+}
+
+extension RestoreCluster {
+    /// An import's opt-outs stay only if they have reached the contact ledger. After an interrupted undo, which has
+    /// checked that, the topics that show it may be empty.
+    package func hasAppliedImports(_ names: OutputTopics) throws -> Bool {
+        func holds(_ header: String, _ topic: String, _ index: Int32, from offset: Int64) throws -> Bool {
+            let partition = TopicPartition(topic: topic, partition: index)
+            return try first(in: partition, from: offset, where: { $0.has(header: header) }) != nil
+        }
+        var position: Int64?
+        try scan(names.intake) { record, _ in
+            guard case .positions(let source, let offsets)? = record.intakeState else { return }
+            if source == names.requests { position = offsets.first }
+        }
+        if let position, try holds(SourceRecord.importHeader, names.requests, 0, from: position) { return false }
+        var next: [Int32: Int64] = [:]
+        try scan(names.journal) { record, shard in
+            let batch = record.value?.withUnsafeBytes { JournalRecord($0) }
+            next[shard] = batch?.offsets[names.events]
+        }
+        for (shard, offset) in next where try holds("rfm-backfill", names.events, shard, from: offset) { return false }
+        return true
     }
 }
 
