@@ -68,8 +68,9 @@ extension RestoreCluster {
             let batch = record.value?.withUnsafeBytes { JournalRecord($0) }
             next[shard] = batch?.offsets[names.events]
         }
-        for (shard, offset) in next where try holds("rfm-backfill", names.events, shard, from: offset) { return false }
-        return true
+        return try !next.sorted { $0.key < $1.key }.contains { shard, offset in
+            try holds("rfm-backfill", names.events, shard, from: offset)
+        }
     }
 }
 
