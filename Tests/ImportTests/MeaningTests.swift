@@ -143,7 +143,7 @@ import Testing
             2025-03-17,(cancelled),Sales,4,,
             """
         let meanings = ["Vch Type=Sales=sale", "Vch Type=Credit Note=refund", "Vch Type=Purchase=nothing"]
-        let importer = try read(text, meanings, [.buyer: "Particulars", .amount: "Debit Amount"])
+        let importer = try read(text, meanings, [.order: "Vch No.", .buyer: "Particulars", .amount: "Debit Amount"])
         let summary = importer.summary
         #expect(summary.contains("EUR 57.00, of which 5.00 was refunded"))
         #expect(summary.split(separator: "\n").count(where: { $0.hasPrefix("  status ") }) == 1)
