@@ -252,7 +252,7 @@ let package = Package(
             [
                 "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
                 "Reporting", "Cockpit", "Settings", "Config", "Folders", "Topics", "Repairs", "Hosting", "Receiver",
-                "Daemon", "SenderService", "CockpitService",
+                "Daemon", "SenderService", "CockpitService", "TextIO",
             ]),
 
         // CLI: parses arguments and prints.

@@ -118,9 +118,9 @@ package struct ImportUndo {
     }
 
     /// Returns true if the daemon must read the rest of the import before the undo can begin.
-    package func needsDaemon() throws -> Bool {
+    package func needsDaemon(_ reporter: Reporter) throws -> Bool {
         guard point.hasBackup, try !hasBegun() else { return false }
-        return try !LiveRestorePorts(configuration, .terminal).hasAppliedImports(configuration.outputs)
+        return try !LiveRestorePorts(configuration, reporter).hasAppliedImports(configuration.outputs)
     }
 
     /// Restores the backup if that was requested, and leaves the request. The daemon must be stopped, but the other

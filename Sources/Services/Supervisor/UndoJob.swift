@@ -10,6 +10,7 @@ import Processes
 import Repairs
 import Settings
 import Telemetry
+import TextIO
 import Threads
 
 /// Only the supervisor's thread uses it.
@@ -72,7 +73,7 @@ final class UndoJob {
     private func awaitsDaemon(_ configuration: Configuration) -> Bool {
         let deadline = readsUntil ?? Self.endOfPatience
         let mayWait = daemon.problem == nil && TrustedClock.monotonic() < deadline
-        let waits = mayWait && (try? ImportUndo(configuration).needsDaemon()) == true
+        let waits = mayWait && (try? ImportUndo(configuration).needsDaemon(.terminal)) == true
         readsUntil = waits ? deadline : nil
         return waits
     }
