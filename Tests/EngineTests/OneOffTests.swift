@@ -67,6 +67,20 @@ import Testing
         #expect(try run(engine, for: Merging.day + delay) == expected)
     }
 
+    @Test(arguments: [50, 130] as [Int64], [Edition.third, .fourth])
+    func aLongPauseOfActionsSkipsIt(pausedMinutes: Int64, edition: Edition) throws {
+        let sale = try rules(at: time(ofDay: 12) + 5).playbooks[0].source
+        let engine = try shop(Merging.engine(rules: Merging.rules(playbooks: [sale], edition: edition)))
+        var events: [String] = []
+        for minute in Int64(1)...200 {
+            engine.pausesActions = minute <= pausedMinutes
+            engine.wallTime = time(ofDay: 12) + minute * 60_000
+            events += try run(engine, for: 60_000)
+        }
+        let expected = pausedMinutes > 120 && edition == .fourth ? ["a trialSkipped sale ended"] : sent
+        #expect(events == expected)
+    }
+
     @Test func aLaterTimeAlsoAppliesToThoseWhoAreWaiting() throws {
         let engine = try shop()
         #expect(try run(engine, rules(wait: Merging.day)) == [])

@@ -39,6 +39,39 @@ def test_a_campaign_is_sent_only_within_an_hour_of_its_time(shop: Shop) -> None:
     expect_trials(story, oracle)
 
 
+def test_resumed_actions_send_no_campaign_that_is_hours_late(shop: Shop) -> None:
+    """Actions are paused until 02:30. rfmd is never off for an hour, which would skip the campaigns by itself."""
+    times = {"old": 600, "recent": 2 * HOUR}
+    story = EditableShop(shop, starts_at=START, backup={"folder": str(shop.folder / "backups")}, playbooks=[
+        {"name": name, "trigger": {"once": instant(START + time)}, "holdout": "0%"} for name, time in times.items()])
+
+    def sell_at(minute: int) -> None:
+        shop.kill()
+        story.till.go_to(START + minute * 60)
+        expect(shop.post(purchase(f"c{minute}", START + minute * 60)), 200)
+        shop.wait_for("the order", lambda: f"c{minute}" in shop.totals())
+
+    def outcomes() -> dict[str, str]:
+        own = [event for event in trials(story.decisions()) if event["customer_id"] == "c1"]
+        return {event["playbook"]: event.get("reason", "sent") for event in own}
+
+    sell_at(1)
+    shop.rfmd("backup --scheduled")
+    shop.stop()
+    shop.data.rename(shop.folder / "lost")
+    shop.rfmd("restore --yes")
+    story.till.start()
+    shop.await_log("code=actions_paused")
+    shop.await_catch_up()
+    for minute in 50, 100, 150:
+        sell_at(minute)
+    shop.rfmd("resume --yes")
+    for minute in 180, 215:
+        sell_at(minute)
+    shop.wait_for("both campaigns", lambda: len(outcomes()) == 2)
+    expect(outcomes(), {"old": "ended", "recent": "sent"})
+
+
 def test_a_changed_wait_reaches_those_who_are_waiting(shop: Shop) -> None:
     story = Story(shop, SEED)
     story.trade(12 * DAY, 80)

@@ -205,11 +205,14 @@ private struct PlaybookPass {
             if reasonToSkip(playbook) == nil {
                 state.entries.addUnlessKnown(.init(playbook: playbook.source.name, time: now))
             }
-        } else if isMissed(state.steps[index], playbook) {
+        } else if isMissed(playbook, dueAt: state.steps[index].until) {
             end(index, .ended)
         } else if engine.pausesActions && decision.mute != .rebuild || isHeld
             || engine.awaitsMissingOrders(state.steps[index], playbook, decision.ordinal, at: now)
         {
+            // Each postponement moves `until`, so the hour runs from the first time of entry.
+            let first = entryTime(playbook, from: state.steps[index].since + playbook.source.wait)
+            if isMissed(playbook, dueAt: first) { return end(index, .ended) }
             state.steps[index].until = entryTime(playbook, from: now + 1)
         } else if awaitsPayment(state.steps[index], playbook) {
             state.steps[index].until = entryTime(playbook, from: now + CivilTime.millisecondsPerDay)
@@ -239,10 +242,10 @@ private struct PlaybookPass {
     }
 
     /// Returns true if it is too late for a one-off campaign. `now` cannot show that, because it is the timer's own time.
-    private func isMissed(_ wait: PlaybookState.Step, _ playbook: Playbook) -> Bool {
+    private func isMissed(_ playbook: Playbook, dueAt time: Int64) -> Bool {
         guard playbook.source.onceTime != nil, engine.rules.edition >= .fourth, let wallTime = engine.wallTime
         else { return false }
-        return wallTime - wait.until >= PlaybookSource.maxOnceDelay
+        return wallTime - time >= PlaybookSource.maxOnceDelay
     }
 
     /// Returns true if the edited rules have already let the customer in while the shadow was still waiting.
