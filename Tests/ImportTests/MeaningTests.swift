@@ -349,4 +349,13 @@ import Testing
         #expect(
             try orders("Date,Customer ID,Total\n2025-03-14,C1,30.00\n2025-03-15,\"\(cell)\",9.00\n") == ["C1 30.00"])
     }
+
+    @Test func aChosenColumnIsNotGuessedForAnotherRole() throws {
+        let bills = "Name,Date,Amount\nSup0,2025-03-14,10.00\nSup1,2025-03-15,10.00\nSup0,2025-03-16,10.00\n"
+        #expect(try orders(bills, [], [.buyer: "Name"]) == ["Sup0 10.00", "Sup1 10.00", "Sup0 10.00"])
+        let tickets = "Customer No,Customer,Date,Total\n1,ann,2025-03-14,5.00\n2,bo,2025-03-15,7.00\n"
+        #expect(try orders(tickets, [], [.order: "Customer No"]) == ["ann 5.00", "bo 7.00"])
+        let items = "Customer,Date,Amount,Price\nann,2025-03-14,2,5.00\nbo,2025-03-15,3,7.00\n"
+        #expect(try orders(items, [], [.quantity: "Amount"]) == ["ann 10.00", "bo 21.00"])
+    }
 }

@@ -64,6 +64,7 @@ extension ColumnFinder {
             else {
                 return 0
             }
+            if hasRole(column, otherThan: .buyer) { return 0 }
             if name.has(.otherParty)
                 && !["bill to", "sold to", "customer vendor"].contains(where: name.normalised.hasPrefix)
             {

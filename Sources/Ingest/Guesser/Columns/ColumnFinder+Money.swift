@@ -34,7 +34,7 @@ extension ColumnFinder {
                 .laterEvent, .zone, .dueOrBirthDate,
             ]
             guard profile.isAmount, profile.nonzeroRows > 0, !isFlag(column), !name.hasAny(excludedConcepts),
-                name.hasAny([.amount, .total, .paid]), !table.beginsLate(column),
+                name.hasAny([.amount, .total, .paid]), !table.beginsLate(column), !hasRole(column, otherThan: .amount),
                 !isOwed(column) || name.normalised.contains("total a pa")
             else {
                 return 0
@@ -197,7 +197,8 @@ extension ColumnFinder {
 
     var quantity: Int? {
         if isSpecified(.quantity) { return userColumn(for: .quantity) }
-        return plainestColumn(where: numericColumns(.quantity, except: [.amount, .price, .returned]).contains)
+        let named = numericColumns(.quantity, except: [.amount, .price, .returned])
+        return plainestColumn { named.contains($0) && !hasRole($0, otherThan: .quantity) }
     }
 
     var itemTotals: [Int] {
@@ -208,7 +209,7 @@ extension ColumnFinder {
     /// The columns that are most likely to hold the unit price.
     var priceCandidates: [Int] {
         func score(_ column: Int) -> Int {
-            guard profiles[column].isAmount, !table.beginsLate(column),
+            guard profiles[column].isAmount, !table.beginsLate(column), !hasRole(column, otherThan: .amount),
                 names[column].has(.price) || names[column].hasAll([.unit, .amount])
             else {
                 return 0

@@ -11,12 +11,8 @@ extension ColumnFinder {
     func orderNumbers(time: Int?, isAllowed: (Int) -> Bool = { _ in true }) -> OrderNumberColumns {
         if choices.isDeclaredAbsent(.order) { return (nil, nil) }
         if let chosen = userColumn(for: .order) { return (chosen, nil) }
-        // Exclude the column that the user chose as the customer. As an order number, it would merge all orders that a
-        // customer placed on one day.
-        let buyer = userColumn(for: .buyer).flatMap { isClearlyOrderNumber($0) ? nil : $0 }
-        var scored = names.indices.filter { $0 != buyer }.map { ($0, score(asOrderNumber: $0, time)) }.filter {
-            $0.1 > 0 && isAllowed($0.0)
-        }
+        let free = names.indices.filter { !hasRole($0, otherThan: .order) }
+        var scored = free.map { ($0, score(asOrderNumber: $0, time)) }.filter { $0.1 > 0 && isAllowed($0.0) }
         // A payment is identified by its own id, as in the webhooks. A subscription has no order in its metadata.
         if scored.contains(where: { names[$0.0].normalised == "id" }) { scored.removeAll { isMetadata($0.0) } }
         // `Work order number` merely contains the name of a plain `Order` column.

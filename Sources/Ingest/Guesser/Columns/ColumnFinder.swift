@@ -158,6 +158,12 @@ package struct ColumnFinder {
         return choices.column(role, in: table) ?? (table.rows as? AccountRows)?.roles[role]
     }
 
+    /// Returns true if the column was given another role, and so must not be guessed for this one. `--refunded` does
+    /// not count, because it may be meant for a column of the same name in a table of refunds.
+    func hasRole(_ column: Int, otherThan role: ImportChoices.Role) -> Bool {
+        ImportChoices.Role.allCases.contains { $0 != role && $0 != .refunded && userColumn(for: $0) == column }
+    }
+
     /// Returns true if the user named a column for the role, or declared that there is none.
     func isSpecified(_ role: ImportChoices.Role) -> Bool {
         userColumn(for: role) != nil || choices.isDeclaredAbsent(role)
