@@ -358,4 +358,12 @@ import Testing
         let items = "Customer,Date,Amount,Price\nann,2025-03-14,2,5.00\nbo,2025-03-15,3,7.00\n"
         #expect(try orders(items, [], [.quantity: "Amount"]) == ["ann 10.00", "bo 21.00"])
     }
+
+    @Test func aColumnWithSpendingAndReceiptsGetsOneQuestion() throws {
+        let text = "日期,客户名称,单据类型,金额\n2025-03-14,ann,销售单,30\n2025-03-15,ann,收款单,30\n2025-03-16,mill,采购单,70\n"
+        let refusal = #expect(throws: Refusal.self) { try read(text) }
+        #expect(refusal?.questions.map(\.option) == ["sales"])
+        let events = try ImportResults.events(text) { $0.saleStatuses = ["销售单"] }
+        #expect(ImportResults.orders(events) == ["ann 30.00"])
+    }
 }

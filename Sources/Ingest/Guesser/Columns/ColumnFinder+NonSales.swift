@@ -26,6 +26,8 @@ extension ColumnFinder {
             columns.reasons[column] = "it tells sales from the money paid in"
             return
         }
+        // The answer to which of this column's values are sales settles the money paid in too.
+        if CashFlow(table, choices).doubt?.questions.first?.column == names[column].text { return }
         let paidIn = values.filter(StatusWords.isMoneyPaidIn).joined(separator: ",")
         let unclear = values.filter { [nil, .sale].contains(StatusWords.meaning($0)) || StatusWords.isMoneyPaidIn($0) }
         refusals.add(
