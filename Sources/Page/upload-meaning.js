@@ -44,14 +44,33 @@ function unreadTable({ table: label, amount, unread }, { tables }) {
   return table(columns, unread, { caption: t('rows.unread'), kind: 'plain' });
 }
 
+/** @type {(answers: string[], read: (answers: string[]) => void) => ?HTMLElement} For what no drop-down can reverse. */
+function undoButtons(answers, read) {
+  const buttons = Object.entries({ amount: / [+-] /, order: /=(none|customer-day)$/ }).flatMap(([option, pattern]) => {
+    const last = answers.filter(answer => answer.startsWith(`${option}=`)).pop() ?? '',
+      onclick = () => read(answers.filter(answer => answer !== last));
+    return pattern.test(last) ? [h('button', { type: 'button', class: 'button', onclick }, t(`rows.undo.${option}`))] : [];
+  });
+  return buttons.length ? h('div', { class: 'tags undo-answers' }, buttons) : null;
+}
+
+/** @type {() => HTMLElement} */
+function zoneField() {
+  const entry = h('input', { name: 'zone', 'aria-label': t('answer.zone') });
+  return folded(t('rows.zone'), h('p', {}, t('question.zone')), h('span', { class: 'entry' }, entry));
+}
+
 /** @type {(meaning: Object, reading: Object) => HTMLElement} */
 function meaningCard(meaning, reading) {
   const { table: name, order, amount, columns, unread } = meaning,
     others = columns.filter(column => !column.is_status),
-    groupings = { none: ['order=none'], 'customer-day': ['order=customer-day'] };
+    numbers = reading.tables.find(each => each.name === name)?.columns.find(({ roles }) => roles.includes('order')),
+    groupings = { none: ['order=none'], 'customer-day': ['order=customer-day'] },
+    line = (role, text) => h('p', {}, t(`role.${role}`), t('colon'), h('b', {}, h('bdi', {}, text)));
   return card(
     { title: t('rows.title'), note: tableName(name), kind: 'reading row-meaning' },
-    h('p', {}, t('role.amount'), t('colon'), h('b', {}, h('bdi', {}, amount))),
+    line('amount', amount),
+    order === 'number' && numbers && line('order', numbers.name),
     correction(t('answer.order'), 'order', order === 'row' ? 'none' : order, groupings),
     columns.filter(column => column.is_status).map(valuesTable),
     unread.length > 0 && unreadTable(meaning, reading),
@@ -65,34 +84,39 @@ function corrections({ meaning, questions }, values) {
     const terms = [...new Set(values.getAll(formula))].join('');
     return terms ? [formula.replaceAll(' − ', ' - ') + terms] : [];
   });
-  return [...formAnswers(questions, values), ...values.getAll('correction').flatMap(text => JSON.parse(text)), ...sums];
+  const chosen = values.getAll('correction').flatMap(text => JSON.parse(text)),
+    zone = values.get('zone').trim();
+  return [...formAnswers(questions, values), ...chosen, ...sums, ...(zone ? [`zone=${zone}`] : [])];
 }
 
 /**
  * After a correction, the form's button reads the files again, so that nobody saves figures that they have not seen.
- * @type {(upload: Object, answer: (answers: string[]) => void, confirm: () => void, cancel: HTMLElement) => HTMLElement}
+ * @type {(upload: Object, read: (answers: string[]) => void, confirm: () => void, cancel: HTMLElement) => HTMLElement}
  */
-export function confirmationForm({ result, known_layout: isKnown }, answer, confirm, cancel) {
+export function confirmationForm({ result, answers, known_layout: isKnown }, read, confirm, cancel) {
   // A further table without values or numbers, such as one of refunds, has nothing to correct.
   const shown = result.meaning.filter((each, i) => !i || each.columns.length || each.unread.length),
     cards = shown.map(each => meaningCard(each, result.reading)),
+    undo = undoButtons(answers, read),
     tick = h('input', { type: 'checkbox', required: true }),
     button = h('button', { class: 'primary' }, t('upload.confirm')),
     changes = event => corrections(result, new FormData(event.currentTarget));
-  const onchange = event => {
+  const oninput = event => {
     tick.disabled = changes(event).length > 0;
     button.textContent = t(tick.disabled ? 'rows.apply' : 'upload.confirm');
   };
   const onsubmit = event => {
     event.preventDefault();
-    return changes(event).length ? answer(changes(event)) : confirm();
+    return changes(event).length ? read([...answers, ...changes(event)]) : confirm();
   };
   const question = h('fieldset', { class: 'card' }, h('legend', {}, t('rows.new')), h('label', {}, tick, t('rows.right')));
   return h(
     'form',
-    { class: 'stack', onchange, onsubmit },
+    { class: 'stack', oninput, onsubmit },
     result.questions.map((each, index) => questionField(each, index, true)),
-    cards.length > 0 && (isKnown ? folded(t('rows.title'), cards) : [cards, question]),
+    cards.length > 0 && (isKnown ? folded(t('rows.title'), cards, undo) : [cards, undo]),
+    zoneField(),
+    cards.length > 0 && !isKnown && question,
     h('div', { class: 'buttons' }, cancel, button),
   );
 }

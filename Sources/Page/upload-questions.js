@@ -31,6 +31,8 @@ function valueText(option, value) {
   const aside = (_, word) => t('aside', { x: valueName(option, word) ?? word });
   if (option === 'earlier') return valueName(option, parsed(value)[1]);
   if (option === 'meaning') return value.replace(/=([a-z]+)$/, aside).replace('=', t('colon'));
+  if (['sales', 'no-sales', ...CONSENT_OPTIONS].includes(option))
+    return value.split(',').map(each => valueName(option, each) ?? each).join(t('comma'));
   return option === 'table' ? value.replace(/=([a-z-]+)(?=,|$)/g, aside) : (valueName(option, value) ?? value);
 }
 
@@ -96,10 +98,15 @@ export function questionsForm({ message, problems, questions }, submit, cancelBu
     event.preventDefault();
     submit(formAnswers(questions, new FormData(event.target)));
   };
+  // A column that rfmd has only failed to recognise is no fault of the file's.
+  const isAsked = ({ kind, table, column }) =>
+    kind === 'columns' && !column && questions.some(each => each.table === table && each.option in ROLES);
+  const faults = problems.filter(problem => !isAsked(problem));
   return h(
     'form',
     { class: 'stack', onsubmit },
-    problems.length > 0 && problemBox(null, { problems }),
+    faults.length > 0 && problemBox(null, { problems: faults }),
+    problems.some(isAsked) && h('p', {}, t('question.columns')),
     questions.map((question, index) => questionField(question, index)),
     h('div', { class: 'buttons' }, cancelButton, h('button', { class: 'primary' }, t('question.continue'))),
     reportButton(message),

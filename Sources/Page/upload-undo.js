@@ -8,7 +8,8 @@ import { explained } from './refusals.js';
 
 // The server forgets an import once it is taken back, so only this says that an undo has ended well.
 let wasRunning = false;
-addEventListener('hashchange', () => (wasRunning = false));
+export const forgetUndo = () => (wasRunning = false);
+addEventListener('hashchange', forgetUndo);
 
 /** @type {(undo: Undo) => Object} The import, as values for a text. */
 const words = ({ files, time, until }) => ({

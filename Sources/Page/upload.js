@@ -6,7 +6,7 @@ import { confirmationForm } from './upload-meaning.js';
 import { problemBox } from './upload-problems.js';
 import { answersCard, mappingOffer, questionsForm } from './upload-questions.js';
 import { missingCards, preview, readingDetails } from './upload-preview.js';
-import { undoStrip } from './upload-undo.js';
+import { forgetUndo, undoStrip } from './upload-undo.js';
 
 /**
  * @typedef {{bytes: number, unpacked_bytes: number, files: number, piece_bytes: number}} Limits
@@ -33,6 +33,7 @@ addEventListener('hashchange', () => (failure = null));
 function act(step) {
   if (isActing) return;
   [isActing, failure] = [true, null];
+  forgetUndo();
   step()
     .catch(error => (failure = error))
     .then(() => {
@@ -187,7 +188,7 @@ function openParts(upload) {
   if (state === 'sending') return [progressCard(upload), small(t('upload.sending.note'))];
   if (state === 'ready') {
     const confirm = () => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST'),
-      form = confirmationForm(upload, answer, () => act(confirm), cancelButton),
+      form = confirmationForm(upload, read, () => act(confirm), cancelButton),
       problem = upload.problem && problemBox(t('upload.problem.unfinished'), { message: upload.problem.detail });
     return [problem, preview(result, answer), ...missingCards(upload, read), given, form, readingDetails(result)];
   }

@@ -55,7 +55,7 @@ def correct_day_book(visit: Visit) -> None:
         page.locator(f"fieldset:has-text('“{value}”')").get_by_label(meaning, exact=True).check()
     page.click(".buttons .primary")
     page.wait_for_selector(".row-meaning")
-    expect_text(visit, ".row-meaning", "58.00", "700.00", "90.00", "Output Tax")
+    expect_text(visit, ".row-meaning", "58.00", "700.00", "90.00", "Output Tax", "：Vch No.")
     page.select_option("select[aria-label='Vch Type: Sales Order']", label="不计入")
     page.select_option("select[aria-label='Output Tax']", label="加到金额中")
     page.click(".buttons .primary")
@@ -63,6 +63,19 @@ def correct_day_book(visit: Visit) -> None:
     look(visit, "corrected")
     expect("meaning=Vch Type=Sales Order=nothing" in downloaded(visit, ".download"), "the mapping lacks the correction")
     confirm(visit)
+
+
+def correct_zone(visit: Visit) -> None:
+    page = visit.page
+    page.click("summary:has-text('其他时区')")
+    page.fill("[name=zone]", "Asia/Shanghai")
+    page.click(".buttons .primary")
+    page.wait_for_selector(".answers:has-text('Asia/Shanghai')")
+    page.get_by_label("以本次文件为准").check()
+    page.click(".buttons .primary")
+    page.wait_for_selector(".comparison")
+    look(visit, "zone")
+    expect(page.locator(".comparison dd").all_inner_texts() == ["0", "3", "0"], "the zone does not move the orders")
 
 
 def check(shop: Shop, visit: Visit) -> None:
@@ -84,6 +97,7 @@ def check(shop: Shop, visit: Visit) -> None:
     drop(visit, "again.csv", BOOK, ".comparison")
     expect(not page.locator("fieldset").count(), "a known layout is asked about again")
     expect(page.locator(".comparison dd").all_inner_texts() == ["0", "0", "3"], "the day book is read differently")
+    correct_zone(visit)
     visit.quiet(isRefused=True)
 
 

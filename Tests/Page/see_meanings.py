@@ -77,6 +77,27 @@ def own_upload_offers_no_sum_that_loses_a_discount(place: Place) -> None:
         expect(not visit.page.locator("select[aria-label=Tax]").count(), "the tax can be added")
 
 
+def own_upload_asks_for_a_column_without_blame(place: Place) -> None:
+    result = refusal([question("buyer", {"Firm": ["buyer=Firm"]}, table=TABLE)], {"kind": "columns", "table": TABLE})
+    result["suggested_mapping"] = "tally-day-book"
+    with Visit(place) as visit:
+        Uploads(visit, state="asking", result=result, answers=["no-sales=Payment,Receipt"])
+        expect_text(visit.open("upload", "fieldset"), "main", "not sure which", "Tally Day Book", "Payment, Receipt")
+        expect(not visit.page.locator(".refusal").count(), "an open question is shown as an error")
+
+
+def own_upload_corrections_are_undone(place: Place) -> None:
+    with Visit(place, width=390) as visit:
+        answers = ["amount=Net", "amount=Net - Fee", "order=none"]
+        uploads = Uploads(visit, state="ready", result=BOOK, answers=answers)
+        visit.open("upload", ".row-meaning").page.click("text=another time zone")
+        look(visit, "undo-answers")
+        for _ in range(2):
+            visit.page.click(".undo-answers button")
+            uploads.finish(".row-meaning", state="ready")
+        expect(uploads.current["answers"] == ["amount=Net"], f"the answers are {uploads.current['answers']}")
+
+
 def import_sources() -> dict[str, str]:
     names = ("Ingest/Tables", "Ingest/Guesser", "Ingest/Import", "CLI/Commands/Import")
     folders = [server.PAGE.parent / name for name in names]

@@ -168,7 +168,7 @@ def whole_upload(language: str, theme: str, width: int, words: list[str], place:
         expect(visit.text(".comparison tbody tr:last-child").count("2025") == 2, "a changed date shows no dates")
         expect(page.locator(".upload > .strip.warned:has-text('30')").count() == 1, "the old files raise no notice")
         look(visit, "ready")
-        page.press(".about summary", "Enter")
+        page.press(".upload > .about summary", "Enter")
         expect(downloaded(visit) == sources.REPORT, "the report is not as it came")
         look(visit, "details")
         page.press(".reading button", "Enter")
@@ -247,6 +247,10 @@ def own_upload_is_taken_back(place: Place) -> None:
             listed["undo"] = None
             page.wait_for_selector(".drop")
             expect_text(visit, ".upload .strip", done)
+            Uploads(visit).refusals["uploads"] = (413, {"code": "too_large"})
+            page.set_input_files(".drop input", FILES)
+            page.wait_for_selector(".refusal")
+            expect(done not in visit.text(), "the undo is reported beside the next file's refusal")
 
 
 def own_upload_refusals(place: Place) -> None:
