@@ -366,4 +366,12 @@ import Testing
         let events = try ImportResults.events(text) { $0.saleStatuses = ["销售单"] }
         #expect(ImportResults.orders(events) == ["ann 30.00"])
     }
+
+    @Test func theFiguresOfASaleOmitWhatAnotherColumnLeavesOut() throws {
+        let text = book.replacing("Amount", with: "Amount,Branch").replacing("0.00", with: "0.00,Main")
+            .replacing("8.00", with: "8.00,Demo")
+        let summary = try read(text, answers + ["Branch=Demo=nothing"]).summary
+        #expect(summary.contains("sale      Main: 2 rows, EUR 50.00\n    nothing   Demo: 1 row, EUR 8.00\n"))
+        #expect(summary.contains("sale      Sales: 2 rows, EUR 50.00\n"))
+    }
 }

@@ -15,7 +15,7 @@ package struct TableMeaning {
         package let rows: Int
         /// The sum of its rows, such as `EUR 12.00`.
         package let total: String
-        /// This is `sale` if any of its rows counts.
+        /// This is `sale` if any of its rows counts. The figures then cover only the rows that were read as sales.
         package let meaning: RowMeaning
         /// Whether an order that counts begins with this value.
         let beginsOrders: Bool
@@ -91,8 +91,9 @@ extension Importer {
         for order in reportedOrders.orders { counts[Int(order.ledgerIndex)] = true }
         func describe(_ value: ValueTallies.Value) -> TableMeaning.Value {
             let sales = value.sales.filter { counts[$0.order] }
+            let tally = sales.isEmpty ? value.tally : value.sold
             return TableMeaning.Value(
-                text: value.text, rows: value.tally.rows, total: total(of: value.tally),
+                text: value.text, rows: tally.rows, total: total(of: tally),
                 meaning: sales.isEmpty ? value.refund ?? .nothing : .sale,
                 beginsOrders: sales.contains { Int(ledger.orders[$0.order].row) == $0.row })
         }

@@ -8,6 +8,8 @@ final class ValueTallies {
     final class Value {
         let text: String
         var tally = Tally()
+        /// The part of `tally` that was read as sales, before refunds.
+        var sold = Tally()
         /// Set if some of its rows were read as refunds, or as refunded.
         var refund: RowMeaning?
         /// Its first rows that were read as sales. Whether their orders count is decided after the last row.
@@ -61,6 +63,7 @@ final class ValueTallies {
             }
             guard let value = short[index].values[hash] else { continue }
             value.tally.add(rows: 1, amount, in: currency)
+            if meaning == .sale || meaning == .refunded { value.sold.add(rows: 1, amount, in: currency) }
             if meaning == .refund || meaning == .refunded { value.refund = meaning }
             if meaning == .sale, let order, value.sales.count < Self.maxSales {
                 value.sales.append((order, row.number))
