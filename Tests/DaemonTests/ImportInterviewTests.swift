@@ -110,6 +110,15 @@ import Testing
         #expect(try interview(table, ["yes"], given: ["mapping": path]).screen.contains("for EUR 30.00"))
     }
 
+    @Test func anExcludedValueIsNotAskedAboutAgain() throws {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let saved = "currency=EUR\nno-sales=Receipt\nstatuses=Receipt,Sales\nmeaning=Type=Sales=sale\n"
+        let path = try folder.write(saved, to: "shop.mapping")
+        let table = "Date,Customer,Type,Amount\n2025-09-14,ann,Sales,30.00\n2025-09-15,bo,Receipt,9.00\n"
+        #expect(try interview(table, ["yes"], given: ["mapping": path]).screen.contains("for EUR 30.00"))
+    }
+
     @Test func aMappingsErrorOffersOnlyWhatItMayHold() {
         let error = #expect(throws: (any Error).self) { try ImportAnswers(["byer=Name"], from: "a.mapping, line 1") }
         let text = String(describing: error)

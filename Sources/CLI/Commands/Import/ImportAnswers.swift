@@ -88,7 +88,13 @@ struct ImportAnswers {
         let open = questions.filter { question in
             question.takesList && !question.choices.allSatisfy { judged.contains(ColumnName.normalised($0.name)) }
         }
-        let released = heldBack.intersection(questions.map(\.option)).subtracting(open.map(\.option))
+        // `no-sales` also answers what each of its values means.
+        let excluded = statuses(in: "no-sales")
+        let asked = questions.map { question -> String in
+            guard question.option.hasPrefix(Self.meaning), let value = question.example else { return question.option }
+            return excluded.contains(ColumnName.normalised(value)) ? "no-sales" : question.option
+        }
+        let released = heldBack.intersection(asked).subtracting(open.map(\.option))
         heldBack.subtract(released)
         return !released.isEmpty
     }
