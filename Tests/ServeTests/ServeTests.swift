@@ -29,6 +29,7 @@ import Testing
     @Test func uploadsAreConfirmedConfinedAndDeleted() throws { try run("uploads") }
     @Test func aWrongFileIsTakenBackDespiteKills() throws { try run("wrong_files") }
     @Test func anUndoChoosesItsImportWaitsAndReportsLosses() throws { try run("undo_points") }
+    @Test func aMistakeIsCorrectedByTheNextFileOrExplained() throws { try run("corrections") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }
     @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
     @Test func aLeapOfTheClockWaitsForConfirmation() throws { try run("clock_leaps") }

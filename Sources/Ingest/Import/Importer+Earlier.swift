@@ -1,6 +1,7 @@
 // Says how the files disagree with the orders of earlier imports.
 import Guesser
 import Model
+import Tables
 
 /// Stored orders that the files' days lack.
 package struct MissingOrders {
@@ -61,11 +62,22 @@ extension Importer {
         return MissingOrders(orders: orders, answer: answer, isCancelled: isCancelled, entries: entries)
     }
 
+    /// Leaving out a row sends nothing, so it need not reverse what an earlier import has made of that row.
+    package var skippedRefundDoubts: [Doubt] {
+        guard let example = earlier.withSkippedRefunds.first else { return [] }
+        let orders = earlier.withSkippedRefunds.count.counted("order")
+        let message =
+            "rows that are now left out match earlier refunds of \(orders), such as '\(example.id)' of "
+            + "\(example.customer). These refunds may stay deducted. If they are wrong, first take back the import "
+            + "that sent them with 'rfmd undo', or from a backup"
+        return [Doubt(.other, message)]
+    }
+
     package var earlierOrderWarnings: String {
         if let failure = earlier.failure {
             return "Warning: the files were not checked for conflicts, because \(failure)\n"
         }
-        let warnings: [String] = conflicts.open.map(\.warning)
+        let warnings: [String] = conflicts.open.map(\.warning) + skippedRefundDoubts.map { "Warning: \($0.message)\n" }
         return warnings.joined() + missingWarning(missingOrders, from: "earlier files with these columns")
             + missingWarning(ordersOfMissingFiles, from: "whole earlier files, which may be another till's")
     }

@@ -16,7 +16,7 @@ struct ImportOwnerRegistration {
     private let client: any Brokers
     /// The shop that the orders belong to. Nil if there are several shops and none was specified. Also nil if no input
     /// looks up or changes an order's owner, because there is then nothing to register.
-    private let shop: String?
+    let shop: String?
 
     /// Whether an order update can move an order to another customer. If it can, each order is registered with its
     /// update time, so that an older update cannot move it.

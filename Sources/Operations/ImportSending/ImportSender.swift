@@ -112,8 +112,9 @@ package struct ImportSender {
         }
         progress.end()
         do throws(TransportFailure) {
-            try scan.readStoredOwners(registration, events: configuration.outputs.events) {
-                sourceWatch?.hasOnlyImports == true
+            try scan.readStoredOwners(registration, events: configuration.outputs.events) { hasNoOwners in
+                // A shop whose only import was taken back has neither files nor orders.
+                hasNoOwners ? livesOnFiles : sourceWatch?.hasOnlyImports == true
             }
         } catch {
             guard case .denied(let text) = error else { throw client.failure(error) }

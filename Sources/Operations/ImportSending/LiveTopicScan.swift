@@ -81,12 +81,15 @@ final class LiveTopicScan {
     }
 
     /// Reads the intake's owners of orders, if records have been deleted from its output topic, `events`.
-    func readStoredOwners(_ registration: ImportOwnerRegistration, events: String, hasOnlyImports: () -> Bool)
+    func readStoredOwners(
+        _ registration: ImportOwnerRegistration, events: String, hasOnlyImports: (_ hasNoOwners: Bool) -> Bool
+    )
         throws(TransportFailure)
     {
         guard truncatedTopics.contains(events) else { return }
-        records.hasOnlyImports = hasOnlyImports()
-        for (order, owner) in try registration.storedOwners() {
+        let owners = try registration.storedOwners()
+        records.hasOnlyImports = hasOnlyImports(registration.shop != nil && owners.isEmpty)
+        for (order, owner) in owners {
             records.addStoredOwner(owner.customer, of: order, updatedAt: owner.updatedAt)
         }
     }

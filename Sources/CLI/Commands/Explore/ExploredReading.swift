@@ -19,7 +19,7 @@ struct ExploredReading: FileReading {
         tables = importer.columnRoles
         if tables.isEmpty { return nil }
         order = importer.workedOrder
-        (total, rivals, doubts) = (importer.total, importer.rivals, importer.warnings)
+        (total, rivals, doubts) = (importer.total, importer.rivals, importer.warnings + importer.skippedRefundDoubts)
         doubtsAmount = importer.doubtsAmount
     }
 

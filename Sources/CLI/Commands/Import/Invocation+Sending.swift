@@ -1,6 +1,7 @@
 // Turns the options of an import into `SendingOptions`, and shows its progress on the terminal or as JSON lines.
 import Config
 import ImportSending
+import LocalLog
 import Options
 import Processes
 import Reporting
@@ -22,6 +23,8 @@ extension Invocation {
 
     /// On Kafka, reading the state needs further permissions and the snapshots, so only --compare and --earlier do it.
     func importMayReadState(_ configuration: Configuration) -> Bool {
+        // `rfmd serve` reads its files before its first start has created the log.
+        if command == "serve" && configuration.localLog()?.exists == false { return false }
         let sends = flags.contains("send") && !flags.contains("dry-run")
         return sends && (configuration.settings.ownsAllTopics || value("earlier") != nil) || flags.contains("compare")
     }

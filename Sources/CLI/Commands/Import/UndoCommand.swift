@@ -45,7 +45,8 @@ extension ImportedFiles {
     ) throws -> Int {
         let paths = try invocation.operands.flatMap { try DiskFile.paths(at: $0).tables } + invocation.customerFiles
         // These answers are not remembered for the next export, but they change what this one does.
-        let particular = ["earlier", "column", "exported"].flatMap { invocation.all($0) }
+        var particular = ["earlier", "column", "exported"].flatMap { invocation.all($0) }
+        if invocation.flags.contains("named-once") { particular.append("named-once") }
         return try ImportUndo(configuration).backUpAndSend(
             files: paths, answers: ImportAnswers.remembered(from: self) + particular,
             hasOnlyRefusals: importer.hasOnlyRefusals, .terminal, report: report,

@@ -64,6 +64,8 @@ struct EarlierOrders {
     private(set) var missing: [FinalOrder] = []
     /// The same for earlier files that are missing as a whole, and so may be another till's.
     private(set) var ofMissingFiles: [FinalOrder] = []
+    /// The orders with a refund whose row the files now leave out.
+    private(set) var withSkippedRefunds: [EarlierOrder] = []
     private(set) var sources: [Int32: EarlierOrder] = [:]
     /// The earliest update times of the files' orders.
     private(set) var updateTimes: [Int: Int64] = [:]
@@ -90,8 +92,9 @@ struct EarlierOrders {
                 customers.insert(prefixes.customer(ledger.customers[Int(order.customer)]))
             }
         }
+        let requested = customers.union(ledger.skippedTimes.keys.map { prefixes.customer($0) })
         var found: EarlierOrder.Found
-        do { found = try lookup(customers, numbers, Self.period(ledger)) } catch {
+        do { found = try lookup(requested, numbers, Self.period(ledger)) } catch {
             let hasAnswers = answers.cancelsMissing || answers.cancelsMissingFiles || !answers.isSame.isEmpty
             if hasAnswers || !ledger.returns.isEmpty || !edges.isEmpty
                 || tables.contains(where: \.columns.areNumbersReused)
@@ -129,19 +132,45 @@ struct EarlierOrders {
         }
         pairing.assignIDs(among: old)
         keepUpdateTimes(pairing, found.exportTimes)
+        findSkippedRefunds(found, ledger, people, prefixes)
         let returners = Set(customers.map(found.survivor))
         enter(found, pairing, edges, people, prefixes) {
             returners.contains($0.customer) || named.contains($0.id)
         }
     }
 
+    /// A skipped row may be a stored refund if it has its customer and time, and no return of the files has them too.
+    private mutating func findSkippedRefunds(
+        _ found: EarlierOrder.Found, _ ledger: OrderLedger, _ people: [String], _ prefixes: ShopPrefixes
+    ) {
+        var skipped: [String: Set<Int64>] = [:]
+        for (customer, times) in ledger.skippedTimes {
+            skipped[found.survivor(prefixes.customer(customer)), default: []].formUnion(times)
+        }
+        for refund in ledger.returns {
+            let customer = Int(ledger.orders[Int(refund.order)].customer)
+            if customer >= 0, let time = refund.time { skipped[people[customer]]?.remove(time) }
+        }
+        withSkippedRefunds = found.orders.filter { order in
+            guard let times = skipped[order.customer], order.returned > 0, !order.isLive else { return false }
+            return order.refunds.contains { times.contains($0.time) }
+        }
+    }
+
     /// A correction to a zone further east makes an export older, but an order's update time cannot go back. So the
     /// order keeps its time, and later files are compared with the export's true time, which `known` has.
     private mutating func keepUpdateTimes(_ pairing: OrderPairing, _ known: [Int64: Int64]) {
+        // An order that the wrong reading has cancelled was not shifted, but it has that reading's update time.
+        var errorsByTime: [Int64: Int64] = [:]
+        for (own, other) in pairing.pairs {
+            if let error = pairing.zoneErrors[own.index] { errorsByTime[pairing.stored[other.index].updatedAt] = error }
+        }
         for (own, other) in pairing.pairs where !pairing.stored[other.index].isLive {
             let storedTime = pairing.stored[other.index].updatedAt
             let time = pairing.table(of: own).updateTime(ofOrderAt: own.time)
-            let earliest = known[storedTime, default: storedTime] - pairing.zoneErrors[own.index, default: 0]
+            let isCancelled = pairing.stored[other.index].isCancelled
+            let error: Int64? = isCancelled ? errorsByTime[storedTime] : pairing.zoneErrors[own.index]
+            let earliest = known[storedTime, default: storedTime] - (error ?? 0)
             guard earliest <= time, time < storedTime else { continue }
             updateTimes[own.index] = max(storedTime, updateTimes[own.index] ?? .min)
             exportTimes[storedTime] = time

@@ -392,7 +392,7 @@ package final class LiveRecords {
                 "Warning: rfmd has \(storedOrdersNotInFiles.counted("order")) from the period of the files under other ids. "
                 + "If the files have the same orders, they count twice. \(LiveRecords.orderIDAdvice)\n"
         }
-        if isTruncated && !refundedAsOf.isEmpty {
+        if isTruncated && !hasOnlyImports && !refundedAsOf.isEmpty {
             text +=
                 "Older live records are deleted, so a refund after the last day in the files may be deducted twice. To rule that out, send again with --exported TIME\n"
         }

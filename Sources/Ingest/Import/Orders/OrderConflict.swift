@@ -30,7 +30,11 @@ package struct OrderConflict: Sendable {
 
     package var warning: String {
         let (assumed, other) = assumesSame ? ("count once", "separate") : ("both count", "same")
-        return "Warning: \(finding) They \(assumed). If that is wrong, send the files with "
+        let advice =
+            kind == .buyer
+            ? "Each order stays with its first buyer, and --earlier buyer=same moves it. If both should count"
+            : "They \(assumed). If that is wrong"
+        return "Warning: \(finding) \(advice), send the files with "
             + "--earlier \(kind.rawValue)=\(other). If they have been sent without it, first take them back with "
             + "'rfmd undo', or on Kafka from a backup\n"
     }

@@ -154,6 +154,8 @@ final class OrderLedger {
     let names = OrderNames()
     var orders: [Order] = []
     var returns: [Return] = []
+    /// The times of the rows that are left out, but that an earlier import may have read as refunds, by customer id.
+    var skippedTimes: [String: Set<Int64>] = [:]
     var datedRefunds: [DatedRefund] = []
     var soldLines: [SoldLine] = []
     /// The value of the lines that were left out of each order because they were returned.

@@ -214,7 +214,7 @@ struct OrderPairing {
         let days = take(findNumbers { !$0.isNumbered && counts($1) && table(of: $0).columns.groupsByDay })
         let redated = take(findNumbers { $0.person == $1.person })
         let reassigned = take(findNumbers { counts($1) && $0.time == $1.time && $0.amount == $1.amount })
-        let reused = take(findNumbers { counts($1) && !$0.person.isEmpty && !isJoinedLater($0) })
+        let reused = take(findNumbers { counts($1) && hasBuyerAndAmount($0) && !isJoinedLater($0) })
         settle(.repeated, days, assuming: true)
         let found = reused + reassigned + redated
         // A till that begins at 1 again may give its regulars the numbers that they had before.
@@ -258,6 +258,11 @@ struct OrderPairing {
     /// Returns true for a payment, and for an order that has both an id and a number. The ledger of sales matches those.
     func isJoinedLater(_ item: Item) -> Bool {
         table(of: item).columns.listsPayments || ledger.names.numbers[Int32(item.index)] != nil
+    }
+
+    /// Without them, a row is left out, so its number cannot clash.
+    private func hasBuyerAndAmount(_ item: Item) -> Bool {
+        !item.person.isEmpty && ledger.orders[item.index].amount.rows > 0
     }
 
     private func isRewritten(_ pair: Pair) -> Bool {

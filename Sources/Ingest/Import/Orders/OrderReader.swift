@@ -149,6 +149,9 @@ final class OrderReader {
             readRefusals(row, values, order: nil)
         }
         let reason = row.exclusion ?? record(row, &values)
+        if isOtherEntry || values.isReturn && reason == .gone, let customer = values.customer, let time = values.time {
+            ledger.skippedTimes[customer, default: []].insert(time.timestamp)
+        }
         // A subtotal may have its label in the status column.
         if reason == .total { unknownStatuses = unknownBefore } else { tally(row, values, isLeftOut: reason != nil) }
         let amount = values.signed(values.amount ?? 0)
