@@ -359,6 +359,13 @@ import Testing
         #expect(try orders(items, [], [.quantity: "Amount"]) == ["ann 10.00", "bo 21.00"])
     }
 
+    @Test func anOrderNumberThatStandsInForTheCustomerStillJoinsItsRows() throws {
+        let rows = "17,2025-03-14,Cup,2,5.00\n17,2025-03-14,Lid,1,3.00\n18,2025-03-15,Cup,1,5.00\n"
+        let text = "Order ID,Date,Product,Quantity,Price\n" + rows
+        #expect(try orders(text, [], [.buyer: "Order ID"]) == ["17 13.00", "18 5.00"])
+        #expect(try read(text, [], [.buyer: "Order ID"]).summary.contains("  order     Order ID"))
+    }
+
     @Test func aColumnWithSpendingAndReceiptsGetsOneQuestion() throws {
         let text = "日期,客户名称,单据类型,金额\n2025-03-14,ann,销售单,30\n2025-03-15,ann,收款单,30\n2025-03-16,mill,采购单,70\n"
         let refusal = #expect(throws: Refusal.self) { try read(text) }

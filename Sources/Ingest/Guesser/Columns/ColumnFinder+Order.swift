@@ -11,7 +11,11 @@ extension ColumnFinder {
     func orderNumbers(time: Int?, isAllowed: (Int) -> Bool = { _ in true }) -> OrderNumberColumns {
         if choices.isDeclaredAbsent(.order) { return (nil, nil) }
         if let chosen = userColumn(for: .order) { return (chosen, nil) }
-        let free = names.indices.filter { !hasRole($0, otherThan: .order) }
+        // In a file that names no customers, the order number may stand in for them.
+        let standIn = userColumn(for: .buyer).flatMap {
+            isClearlyOrderNumber($0) && names[$0].normalised != "name" ? $0 : nil
+        }
+        let free = names.indices.filter { $0 == standIn || !hasRole($0, otherThan: .order) }
         var scored = free.map { ($0, score(asOrderNumber: $0, time)) }.filter { $0.1 > 0 && isAllowed($0.0) }
         // A payment is identified by its own id, as in the webhooks. A subscription has no order in its metadata.
         if scored.contains(where: { names[$0.0].normalised == "id" }) { scored.removeAll { isMetadata($0.0) } }
