@@ -161,7 +161,9 @@ package struct ColumnFinder {
     /// Returns true if the column was given another role, and so must not be guessed for this one. `--refunded` does
     /// not count, because it may be meant for a column of the same name in a table of refunds.
     func hasRole(_ column: Int, otherThan role: ImportChoices.Role) -> Bool {
-        ImportChoices.Role.allCases.contains { $0 != role && $0 != .refunded && userColumn(for: $0) == column }
+        // Text that was chosen as the amount is a slip, which must lead to one question and not to two.
+        if userColumn(for: .amount) == column && !profiles[column].isAmount { return false }
+        return ImportChoices.Role.allCases.contains { $0 != role && $0 != .refunded && userColumn(for: $0) == column }
     }
 
     /// Returns true if the user named a column for the role, or declared that there is none.
