@@ -51,7 +51,8 @@ private struct Input {
         let identity = try IntakeIdentity(options, state, erased, isRebuild: false)
         let mapper = IntakeMapper(
             options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(options.watch, now: 0))
-        let clock = IntakeMapper.ClockReading(TrustedClock(sources: { (real: start + 20_000, monotonic: 0) }))
+        let steady = TrustedClock(settleMilliseconds: 0, sources: { (real: start + 20_000, monotonic: 0) })
+        let clock = IntakeMapper.ClockReading(steady)
         var (batch, offsets) = (IntakeBatch(), [Int64(0), 0])
         identity?.router.sourceOffsets = { ["shop": offsets] }
         for input in inputs {
@@ -59,7 +60,8 @@ private struct Input {
                 let record = RawRecord(
                     offset: offsets[input.partition], timestamp: input.timestamp, key: nil, value: $0, message: nil)
                 let source = TopicPartition(topic: "shop", partition: Int32(input.partition))
-                _ = mapper.map([record], of: source, clock, headers: { _ in input.headers }, into: &batch)
+                let (count, _) = mapper.map([record], of: source, clock, headers: { _ in input.headers }, into: &batch)
+                #expect(count == 1, "the record was held back")
             }
             offsets[input.partition] += 1
         }
