@@ -61,6 +61,11 @@ import Testing
         #expect(outcome.passed, "\(outcome.violations)")
     }
 
+    @Test func aRestoreNeedNotBringBackAnImportThatExpiredBeforeTheFirstStart() {
+        let outcome = Simulation.run(4_855_912_638_994)
+        #expect(outcome.passed && outcome.statistics.restores > 0, "\(outcome.violations)")
+    }
+
     @Test func anOrderMovesAfterARestoreAlthoughTheClockStartsLate() {
         let outcome = Simulation.run(991_008_635)
         #expect(outcome.passed, "\(outcome.violations)")

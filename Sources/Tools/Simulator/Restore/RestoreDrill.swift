@@ -196,7 +196,7 @@ final class RestoreDrill {
         }
         let lost = restores.isEmpty ? neverRead.map { world.customer(of: $0.entry) } : restores.flatMap(\.lostIDs)
         let exemptions = Exemptions(
-            world, lost: lost, readsAllInputs: readsAllInputs,
+            world, lost: lost + world.customersLostBeforeIntake, readsAllInputs: readsAllInputs,
             recounts: restores.dropFirst(firstRecount))
         let audit = try RestoreAudit(world, restores, exemptions, isRebuilt: isRebuilt)
         guard isComplete else { return }

@@ -43,6 +43,8 @@ final class World: @unchecked Sendable {
     private(set) var sourcePartitions: [TopicPartition] = []
     /// The offsets of source records that were deleted before the intake had committed past them.
     private(set) var lostSourceRecords: [TopicPartition: [Range<Int64>]] = [:]
+    /// The customers of those that were deleted before the intake's first commit. No restore can know of that loss.
+    private(set) var customersLostBeforeIntake: [String] = []
     /// The true time at which each new partition was added to a source, in ms.
     private(set) var partitionCreationTimes: [TopicPartition: Int64] = [:]
     /// All responses to end offset requests, by partition.
@@ -201,6 +203,9 @@ final class World: @unchecked Sendable {
 
     func recordLoss(_ partition: TopicPartition, _ offsets: Range<Int64>) {
         lostSourceRecords[partition, default: []].append(offsets)
+        guard cluster.everCommitted(in: World.outputs.intake).isEmpty else { return }
+        let records = cluster.log(partition).committed(from: offsets.lowerBound, below: offsets.upperBound)
+        customersLostBeforeIntake += records.map { customer(of: $0.entry) }
     }
 
     /// True if the intake has consumed every source record and every customer state relayed for a merge, and neither
