@@ -71,6 +71,12 @@ import Testing
         #expect(outcome.passed, "\(outcome.violations)")
     }
 
+    /// The trials are lost, and a customer's wait ends only after the catch-up, because the shard's clock is behind.
+    @Test func aRestoreTakesLostEntriesFromTheLedger() {
+        let outcome = Simulation.run(4_855_912_639_869)
+        #expect(outcome.passed, "\(outcome.violations)")
+    }
+
     /// Seeds for bugs that were found in runs with restores. They involve outputs that expire after a move, an erased id
     /// that returns and is merged or erased again, removed tags, requests that a backup had not read, a recreated topic
     /// that resembles the old one, and an intake that freezes before the first erasure. The last four have

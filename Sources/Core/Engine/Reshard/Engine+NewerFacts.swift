@@ -15,14 +15,14 @@ extension Engine {
         return ids
     }
 
-    /// Gives the customers the statements that `memory` holds for them.
-    package func recallConsents(from first: Int, in memory: any ContactMemory) {
+    /// Gives the customers the statements that `memory` holds for them, and its playbook entries if `withEntries`.
+    package func recallConsents(from first: Int, in memory: any ContactMemory, withEntries: Bool) {
         for ordinal in first..<table.count {
             let (before, playbooks) = (consents(of: ordinal), playbookStates[ordinal])
             contactMemory = memory
             if recall(ordinal) == 0 { continue }
-            // The catch-up adopts the newer entries, together with the waits that they ended.
-            playbookStates[ordinal] = playbooks
+            // Otherwise the catch-up adopts the newer entries, together with the waits that they ended.
+            if !withEntries { playbookStates[ordinal] = playbooks }
             if consents(of: ordinal) != before { reconsider(ordinal) }
         }
         contactMemory = nil

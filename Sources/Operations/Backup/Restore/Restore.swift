@@ -327,6 +327,7 @@ package final class Restore {
         let ledger = lasting.ledger
         if !erased.isEmpty { builder.isErased = isErased }
         if !ledger.isEmpty { builder.contacts = ledger }
+        builder.lacksPlaybookEntries = plan.lacksPlaybookEntries
         if let published { builder.prepare = try catchUp(with: published, spool, now: now) }
         // The whole gap has been read by now.
         try checkGap(except: [topics.events])

@@ -23,6 +23,8 @@ package final class ShardBuilder {
     package var isErased: ((UnsafeRawBufferPointer) -> Bool)?
     /// The contact ledger, whose refusals may be newer than the backup.
     package var contacts: (any ContactMemory)?
+    /// Whether published playbook entries are lost, so that `contacts` must supply them.
+    package var lacksPlaybookEntries = false
     /// Whether an input is no longer the topic that the old shards have read.
     package var outlivesInputs = false
     /// Begins the catch-up of each new engine.
@@ -122,7 +124,7 @@ package final class ShardBuilder {
 
     /// Applies the consents and erasures since the backup to the customers from `ordinal` on.
     private func applyNewerFacts(to engine: Engine, from ordinal: Int) {
-        if let contacts { engine.recallConsents(from: ordinal, in: contacts) }
+        if let contacts { engine.recallConsents(from: ordinal, in: contacts, withEntries: lacksPlaybookEntries) }
         if let isErased { _ = engine.removeErased(from: ordinal, isErased) }
     }
 
