@@ -61,6 +61,12 @@ import Testing
         #expect(outcome.passed, "\(outcome.violations)")
     }
 
+    /// The restore puts two merged customers into the relay topic, where they expire before the intake starts.
+    @Test func aMergedStateThatExpiresAfterARestoreIsReported() {
+        let outcome = Simulation.run(997_000_745)
+        #expect(outcome.passed && outcome.statistics.restores > 0, "\(outcome.violations)")
+    }
+
     @Test func aRestoreNeedNotBringBackAnImportThatExpiredBeforeTheFirstStart() {
         let outcome = Simulation.run(4_855_912_638_994)
         #expect(outcome.passed && outcome.statistics.restores > 0, "\(outcome.violations)")

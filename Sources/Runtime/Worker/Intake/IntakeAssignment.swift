@@ -102,7 +102,7 @@ final class IntakeAssignment {
         needsPreamble = state.isNew
         hasStoredPartitioner = state.partitioner != nil
         readUntil = state.readUntil
-        sourceOffsets = state.positions
+        sourceOffsets = state.startPositions(relay: options.topics.relay)
         identity?.router.sourceOffsets = { [unowned self] in records.offsets }
         do throws(WorkerFailure) { try refreshPartitions() } catch {
             committer.stop()

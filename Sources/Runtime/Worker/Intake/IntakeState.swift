@@ -273,6 +273,13 @@ struct IntakeState {
         }
         return state
     }
+
+    /// Returns `positions`, in which the relay topic counts as known after a restore. It is then read from offset 0,
+    /// where the restore has put the states of open merges, so that any which have expired are reported as lost.
+    func startPositions(relay: String) -> [String: [Int64]] {
+        let isRestored = readUntil == nil && !positions.isEmpty
+        return isRestored ? positions.merging([relay: []]) { stored, _ in stored } : positions
+    }
 }
 
 /// Encodes order-owner records for the importer, which knows the customers of historical orders.
