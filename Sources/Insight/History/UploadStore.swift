@@ -82,8 +82,14 @@ package struct UploadStore: Sendable {
             "REPLACE INTO readings VALUES (?, ?, ?)", .text(layout.description), Self.list(files), Self.list(answers))
     }
 
+    /// Returns the files and answers that apply to the next files of this layout. `uploads` has the newest first. One
+    /// that broke off counts too, because only the same answers complete it.
+    package func rememberedReading(of layout: String?, among uploads: [UploadRecord]) -> UploadRecord? {
+        (try? laterReading(of: layout)) ?? uploads.first(where: { $0.layout == layout })
+    }
+
     /// Returns the files and answers of a command that has sent this layout since its latest upload.
-    package func laterReading(of layout: String?) throws(DatabaseFailure) -> UploadRecord? {
+    private func laterReading(of layout: String?) throws(DatabaseFailure) -> UploadRecord? {
         guard let layout, access(path, F_OK) == 0 else { return nil }
         var record: UploadRecord?
         try open().run("SELECT files, answers FROM readings WHERE layout = ?", .text(layout)) { row in

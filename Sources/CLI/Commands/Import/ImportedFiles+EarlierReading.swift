@@ -14,8 +14,13 @@ extension ImportedFiles {
     /// these orders seem to be new. `compare` is called only in the first case, because it is slow.
     func requireEarlierColumns(_ settings: Settings, compare: () throws -> ImportComparison?) throws {
         if importer.replacesEarlierOrders { return }
-        guard let uploaded = Self.uploadedAnswers(for: layout, settings) else { return }
-        let before = try Self.columnOptions(among: Self.earlierAnswers(for: layout, settings) ?? uploaded)
+        let store = UploadStore(in: settings.cockpit.folder.value)
+        let uploads = (try? store.all()) ?? []
+        let sent = uploads.filter { $0.isSent && $0.layout == layout?.description }
+        guard let uploaded = sent.first?.answers,
+            let latest = store.rememberedReading(of: layout?.description, among: sent)
+        else { return }
+        let before = try Self.columnOptions(among: latest.answers)
         let own = try Self.columnOptions(among: ImportAnswers.remembered(from: self))
         guard own != before, try own != Self.columnOptions(among: uploaded),
             let counts = try compare()?.counts, counts.new > counts.known + counts.changed
@@ -34,15 +39,11 @@ extension ImportedFiles {
         return (names, ImportAnswers.remembered(from: self).filter { $0 != "zone=\(settings.time.zone.value)" })
     }
 
-    /// Returns the answers with which this layout was last sent, or nil if none are known.
+    /// Returns the answers that the shop remembers for this layout, or nil if none are known.
     static func earlierAnswers(for layout: Digest?, _ settings: Settings) -> [String]? {
-        let later = try? UploadStore(in: settings.cockpit.folder.value).laterReading(of: layout?.description)
-        return later?.answers ?? uploadedAnswers(for: layout, settings)
-    }
-
-    private static func uploadedAnswers(for layout: Digest?, _ settings: Settings) -> [String]? {
-        let uploads = (try? UploadStore(in: settings.cockpit.folder.value).all()) ?? []
-        return uploads.first { $0.isSent && $0.layout == layout?.description }?.answers
+        let store = UploadStore(in: settings.cockpit.folder.value)
+        let uploads = (try? store.all()) ?? []
+        return store.rememberedReading(of: layout?.description, among: uploads)?.answers
     }
 
     private static func columnOptions(among answers: [String]) throws -> String {

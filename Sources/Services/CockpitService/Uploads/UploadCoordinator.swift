@@ -196,7 +196,7 @@ final class UploadCoordinator: UploadService {
         let (records, layout) = (self.records, job.layout)
         job.upload.hasKnownLayout = result.hasKnownLayout || records.contains { $0.isSent && $0.layout == layout }
         if exchange(&job.wantsRememberedAnswers, with: false),
-            let earlier = (try? store.laterReading(of: layout)) ?? records.first(where: { $0.layout == layout }),
+            let earlier = store.rememberedReading(of: layout, among: records),
             !earlier.answers.isEmpty
         {
             job.upload.answers = earlier.answers(for: job.upload.files.map(\.name))
