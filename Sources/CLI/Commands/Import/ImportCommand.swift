@@ -117,9 +117,7 @@ enum ImportCommand {
                     text: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE")
             }
             try requireSendable(importer, configuration, imported.layout)
-            var options = invocation.sendingOptions(configuration)
-            (options.layout, options.loaded) = (imported.layout, imported.loaded)
-            options.reading = imported.readingToRemember(configuration.settings)
+            let options = invocation.sendingOptions(for: imported, configuration)
             let sender = ImportSender(configuration, options)
             let destination = try sender.prepare(importer, report: report)
             defer { destination.live.close() }

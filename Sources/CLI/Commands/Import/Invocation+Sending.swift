@@ -9,8 +9,10 @@ import Settings
 import TextIO
 
 extension Invocation {
-    func sendingOptions(_ configuration: Configuration) -> SendingOptions {
+    func sendingOptions(for imported: ImportedFiles, _ configuration: Configuration) -> SendingOptions {
         var options = SendingOptions(.terminal)
+        (options.layout, options.loaded) = (imported.layout, imported.loaded)
+        options.reading = imported.readingToRemember(configuration.settings)
         options.shop = value("shop")
         options.fitsFirst = flags.contains("fit")
         options.announces = flags.contains("announce")

@@ -124,9 +124,7 @@ enum ServeCommand {
         do {
             if failures["daemon"] != nil { throw TextFailure(text: "the daemon is not running") }
             let files = try pending.read()
-            var options = invocation.sendingOptions(configuration)
-            options.layout = files.layout
-            options.reading = files.readingToRemember(configuration.settings)
+            let options = invocation.sendingOptions(for: files, configuration)
             let sender = try ImportSender(configuration.withEdits(), options)
             let destination = try sender.prepare(files.importer, report: printOut)
             defer { destination.live.close() }
