@@ -57,7 +57,7 @@ package struct BackedUpShop {
         options.fetchEndOffsets = Cockpit.Options().fetchEndOffsets
         options.fitsOnDemand = true
         options.segments = segments
-        options.source = .files(names: [String(path.split(separator: "/").last ?? "")], until: time, report: summary)
+        options.source = .files(names: [lastComponent(ofPath: path)], until: time, report: summary)
         cockpit = Cockpit(shards, options, followUpStore: marks, campaignRecorder: campaigns)
         cockpit.history = history.map { HistoryQueries($0, nil, reportProblem: warn) }
         cockpit.completeHistory()

@@ -63,7 +63,7 @@ package struct ImportUndo {
 
     private func begin(id: String, _ paths: [String], _ log: LocalLog, _ reporter: Reporter, report: (String) -> Void) {
         do {
-            try point.begin(id: id, files: paths.map { String($0.split(separator: "/").last ?? "") })
+            try point.begin(id: id, files: paths.map { lastComponent(ofPath: $0) })
             try saveBackup(of: log, reporter)
             FileOwner.handOver(point.backup, in: point.folder)
             if LocalLog.isDiskFull(at: log.folder) { throw TextFailure(text: "the disk has no room for a backup") }

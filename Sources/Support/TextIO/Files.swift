@@ -44,3 +44,5 @@ package func isSameFile(_ one: String, _ other: String) -> Bool {
     return stat(one, &first) == 0 && stat(other, &second) == 0 && first.st_dev == second.st_dev
         && first.st_ino == second.st_ino
 }
+
+package func lastComponent(ofPath path: String) -> String { String(path.split(separator: "/").last ?? "") }

@@ -166,7 +166,7 @@ struct CampaignsCommand {
         let (version, events) = (files.configuration.version, files.takeEvents())
         let recipients = try options.recipients(in: list, zone: version.zone)
         var campaign = options.campaign(
-            named: String(list.name.split(separator: "/").last ?? ""), defaults: files.configuration.campaigns,
+            named: lastComponent(ofPath: list.name), defaults: files.configuration.campaigns,
             exponent: version.money.exponent)
         let known = campaign.add(recipients, events, version: version, until: files.end)
         func date(_ time: Int64) -> String { CivilTime.text(day: version.zone.day(of: time)) }

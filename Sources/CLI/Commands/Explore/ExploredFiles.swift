@@ -38,7 +38,7 @@ struct ExploredFiles {
         let baseConfiguration = try ExploredFiles.configuration(invocation)
         let (exports, eventFiles, unread) = try ExploredFiles.open(invocation.operands)
         let customers = invocation.customerFiles
-        names = ((exports + eventFiles).map(\.name) + customers).map { String($0.split(separator: "/").last ?? "") }
+        names = ((exports + eventFiles).map(\.name) + customers).map { lastComponent(ofPath: $0) }
         hasEventFiles = !eventFiles.isEmpty
         let imported =
             exports.isEmpty && customers.isEmpty

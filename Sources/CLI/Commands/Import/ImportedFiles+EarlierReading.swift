@@ -6,6 +6,7 @@ import ImportSending
 import Model
 import Options
 import Settings
+import TextIO
 
 extension ImportedFiles {
     private static let identifyingRoles: [ImportChoices.Role] = [.order, .buyer, .time, .amount, .quantity]
@@ -34,7 +35,7 @@ extension ImportedFiles {
     }
 
     func readingToRemember(_ settings: Settings) -> (files: [String], answers: [String]) {
-        let names = invocation.operands.map { String($0.split(separator: "/").last ?? "") }
+        let names = invocation.operands.map { lastComponent(ofPath: $0) }
         // If the shop's zone is corrected, later uploads must follow it.
         return (names, ImportAnswers.remembered(from: self).filter { $0 != "zone=\(settings.time.zone.value)" })
     }
