@@ -1,10 +1,9 @@
 // Shows how the churn model, the warnings and the ladders would have done on the shop's own past.
 import { ask, Refusal } from './api.js';
-import { h, t, small, table, num, pct, money, dated, rung, ordered, ladderName, warningName } from './ui.js';
-import { caution, foldedCard } from './fit.js';
+import { h, t, small, num, pct, money, dated, rung, ordered, ladderName, warningName, plainTable, caution } from './ui.js';
+import { foldedCard } from './fit.js';
 
 const share = x => (x === null ? '–' : pct(x));
-const plain = (caption, columns, rows) => table(columns, rows, { caption, kind: 'plain' });
 const estimate = ({ estimated }) =>
   estimated.length ? [' ', h('span', { class: 'tag' }, t('origin.estimated'))] : null;
 
@@ -21,7 +20,7 @@ function calibration(x) {
     h('h3', {}, title, estimate(x)),
     small(t('backtest.error', { x: num(x.calibration_error * 100, 1) })),
     recentError === null ? null : small(t('backtest.error.last.year', { x: num(recentError * 100, 1) })),
-    plain(title, columns, x.calibration.filter(bin => bin.customers)),
+    plainTable(title, columns, x.calibration.filter(bin => bin.customers)),
   ];
 }
 
@@ -55,7 +54,7 @@ function warnings({ warnings: rows, any_warning: all }) {
     all.early_recall === null ? null : h('p', {}, t('backtest.caught', { x: pct(all.early_recall) })),
     all.mostly_late ? caution(t('backtest.missed')) : null,
     weak.map(row => caution(t('backtest.weak', { name: warningName(row.name) }))),
-    plain(t('warnings'), columns, rows),
+    plainTable(t('warnings'), columns, rows),
     small(t('backtest.columns')),
     rows.some(row => !row.raised && row.early_recall) ? small(t('backtest.outside')) : null,
   ];
@@ -78,7 +77,7 @@ function separation(ladder) {
   const title = t('backtest.separation', { name: ladderName(ladder.name), x: share(ladder.separation) });
   const order = ordered(ladder.name),
     rows = ladder.rungs.toSorted((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
-  return [h('h3', {}, title, estimate(ladder)), plain(title, columns, rows)];
+  return [h('h3', {}, title, estimate(ladder)), plainTable(title, columns, rows)];
 }
 
 function report(x) {

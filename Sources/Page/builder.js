@@ -1,6 +1,6 @@
 // The segment builder: rows of field, comparison and value, with the rule that they make and its live count.
 import { ask, spellings, Refusal } from './api.js';
-import { h, t, icon } from './ui.js';
+import { h, t, icon, expander } from './ui.js';
 import { InvalidField } from './dialog.js';
 import { SIGNS, allFields, condition, emptyRow, joined, readRule, rowProblem } from './conditions.js';
 import { fault, inWords } from './meaning.js';
@@ -85,7 +85,7 @@ export function builder(initial, { fields = allFields(), within } = {}) {
       where = within ? `(${own}) && ${within()}` : own;
     try {
       const { total: n } = await ask('count', { where }),
-        source = h('details', {}, h('summary', {}, icon('right', 12), t('rules.text')), h('code', {}, own));
+        source = expander({}, t('rules.text'), h('code', {}, own));
       return [h('b', {}, t('scope.count', { n })), inWords(own), source];
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;

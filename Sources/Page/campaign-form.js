@@ -1,6 +1,6 @@
 // The one form that makes or changes a playbook or a one-off campaign. It is a view, with its preview beside it.
 import { names, segments, session, ask, href, isDemo, learn, literal, loadSegments, scope } from './api.js';
-import { h, t, small, bestName, day, icon, ladderName, ordered, ownName, playbookName, rungName, topTier } from './ui.js';
+import { h, t, small, bestName, day, icon, ladderName, ordered, ownName, playbookName, rungName, topTier, whose } from './ui.js';
 import { triggered } from './audience.js';
 import { draftOf, isOnce, localTime, nextVariant, templateValues, triggerKey } from './campaign-draft.js';
 import { valuesOf, variantsOf, VARIOUS } from './campaign-draft.js';
@@ -168,7 +168,7 @@ function variantFields({ values }, redraw) {
       return h('button', { type: 'button', class: 'text', onclick }, label);
     };
   const offer = (variant, index) => {
-    const remove = [t('edit.remove'), h('span', { class: 'sr' }, t('aside', { x: ownName(variant.name) }))];
+    const remove = [t('edit.remove'), whose(ownName(variant.name))];
     return h(
       'div',
       { class: 'variant' },

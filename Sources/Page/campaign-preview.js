@@ -1,10 +1,9 @@
 // The campaign form's preview: whom a draft would reach, whom it would leave out, and what to know before agreeing.
 import { names } from './api.js';
-import { h, t, small, clock, day, num, ownName, playbookName, rich, DAY } from './ui.js';
+import { h, t, small, clock, day, num, ownName, playbookName, rich, DAY, caution } from './ui.js';
 import { templateOf, variantsOf } from './campaign-draft.js';
 import { span } from './difference.js';
 import { impact } from './edits.js';
-import { caution } from './fit.js';
 import { inWords } from './meaning.js';
 import { quietNotice } from './one-off.js';
 import { outlook, playbooksOf, skips, tally } from './playbooks.js';

@@ -1,6 +1,6 @@
 // The Campaigns view: which playbooks and campaigns pay. It also has the card of a customer's playbooks.
 import { ask, href, isFiles, knownUntil, scope, Refusal } from './api.js';
-import { h, t, small, about, icon, card, heading, menu, table, num, pct, money, day, clock, playbookName } from './ui.js';
+import { h, t, small, about, card, heading, menu, num, pct, money, day, clock, playbookName, footnote, whose, plainTable, caution, paragraph } from './ui.js';
 import { audience } from './audience.js';
 import { variantsOf } from './campaign-draft.js';
 import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
@@ -8,14 +8,12 @@ import { campaignTools, formLink, mayEditCampaigns } from './one-off.js';
 import { loadEdits, mayManage } from './edits.js';
 import { playbookControls, playbooksOf, reachFigures } from './playbooks.js';
 import { editNotices } from './rule-edits.js';
+import { notice as emptyState } from './states.js';
 import { armName, figuresTable, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 
 /** @typedef {import('./uplift.js').Campaign} Campaign */
 
 const REACH_MAX_AGE_MS = 300000;
-
-/** @type {(...sentences: *) => string} Joins the sentences that are given. */
-const paragraph = (...sentences) => sentences.filter(Boolean).join(' ');
 
 /** @type {(current: Campaign[], action: *) => HTMLElement} */
 function headline(current, action) {
@@ -42,11 +40,10 @@ function headline(current, action) {
 /** @type {(campaign: Campaign, isCurrent: boolean) => ?HTMLElement} What the verdict means, and what to do. */
 function explanation(campaign, isCurrent) {
   const { problem, entered, measured, customers_needed: needed } = campaign,
-    verdict = verdictOf(campaign),
-    warning = words => h('p', { class: 'warning' }, icon('alert'), words);
-  if (entered && campaign.unmeasurable === entered) return warning(t('explanation.unmeasurable'));
-  if (problem) return warning(t(`problem.${problem}`));
-  if (campaign.comparison === 'before_after') return warning(t('difference.warning'));
+    verdict = verdictOf(campaign);
+  if (entered && campaign.unmeasurable === entered) return caution(t('explanation.unmeasurable'));
+  if (problem) return caution(t(`problem.${problem}`));
+  if (campaign.comparison === 'before_after') return caution(t('difference.warning'));
   if (verdict === 'pays') return null;
   if (verdict !== 'too_early') return h('p', {}, t(`explanation.${verdict}`));
   if (!entered) return campaign.selection?.trigger?.once ? null : h('p', {}, t('explanation.empty'));
@@ -79,7 +76,7 @@ function progress({ entered, measured, waiting, unmeasurable, held_out_sharing_i
     shared && t('campaign.shared', { n: shared }),
     next && nextResult(next),
   );
-  return h('p', { class: 'small footnote' }, words);
+  return footnote(words);
 }
 
 /** @type {(campaign: Campaign) => ?HTMLElement} What its results assume, and what they could reveal. */
@@ -108,7 +105,7 @@ function skips(skipped, title, owner) {
     { head: t('skipped.times'), num: true, cell: ([, count]) => num(count) },
   ];
   const total = t('aside', { x: rows.reduce((sum, [, count]) => sum + count, 0) });
-  return fold(title + total, owner, table(columns, rows, { caption: title, kind: 'plain' }));
+  return fold(title + total, owner, plainTable(title, columns, rows));
 }
 
 /** @type {(campaign: Campaign, isCurrent: boolean) => Array} */
@@ -159,7 +156,7 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
     isSentOnce = Boolean(selection?.trigger?.once);
   const tools = current && campaignTools(entered ? current : (earlier[0] ?? current), isInUse),
     wasStopped = isSentOnce && definition && !isInUse && status !== 'sent' && !content.isCorrected,
-    label = [t('playbook.correct'), h('span', { class: 'sr' }, t('aside', { x: name }))],
+    label = [t('playbook.correct'), whose(name)],
     correction = wasStopped && mayManage() && h('a', { class: 'button', href: formLink({ correct: id }) }, label),
     { notice, urgent, others } = playbookControls(edits, id);
   const since = status === 'running' && current.first_entry_at,
@@ -193,12 +190,11 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
 
 /** @type {(buttons: *) => HTMLElement} */
 const howToStart = buttons =>
-  h(
-    'section',
-    { class: 'notice' },
-    h('span', { class: 'notice-icon' }, icon('campaigns', 22)),
-    h('h1', {}, t('start.title')),
-    h('p', {}, t('start.why')),
+  emptyState(
+    '',
+    'campaigns',
+    t('start.title'),
+    t('start.why'),
     buttons || h('p', {}, t(isFiles() ? 'start.files' : 'start.one_off')),
     !buttons && mayEditCampaigns() && h('a', { class: 'primary', href: href('customers') }, t('start.choose')),
   );

@@ -4,7 +4,6 @@ import {
   h,
   s,
   t,
-  icon,
   num,
   money,
   roundMoney,
@@ -17,10 +16,11 @@ import {
   tip,
   DAY,
   pct,
+  expander,
+  meter,
+  sum,
 } from './ui.js';
 import { originOf, originTag } from './reconstruction.js';
-
-export const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);
 
 // Drawn for the width that it has, and anew when that changes. `label` is the chart in a sentence.
 export function plot(height, label, draw) {
@@ -37,6 +37,12 @@ export function plot(height, label, draw) {
   return h('div', { class: 'plot' }, h('p', { class: 'sr' }, label), canvas);
 }
 export const text = (x, y, words, props) => s('text', { x, y, ...props }, words);
+// Labelled lines at zero, at `most` and halfway.
+export const gridLines = (most, left, right, y, format) =>
+  [0, most / 2, most].map(value => [
+    s('line', { class: 'grid', x1: left, x2: right, y1: y(value), y2: y(value) }),
+    text(left - 8, y(value) + 4, format(value), { class: 'end' }),
+  ]);
 // About as wide as it is drawn: Latin letters take half of a Chinese one.
 export const wide = words => [...words].reduce((sum, letter) => sum + (letter > '\u2fff' ? 12 : 7), 0);
 // As much of a name as there is room for.
@@ -49,13 +55,7 @@ export function fit(words, width) {
 export const scrolling = (name, table) =>
   h('div', { class: 'scroll', tabindex: 0, role: 'group', 'aria-label': name }, table);
 // The same as a table, for those who want the numbers.
-export const asTable = (name, table) =>
-  h(
-    'details',
-    { class: 'as-table' },
-    h('summary', {}, icon('right', 12), t('as.table', { name })),
-    scrolling(name, table),
-  );
+export const asTable = (name, table) => expander({ class: 'as-table' }, t('as.table', { name }), scrolling(name, table));
 
 export const explain = (...words) => ({
   onpointermove: e => tip(e.clientX, e.clientY, ...words),
@@ -95,10 +95,7 @@ export function revenueByDay(label, periods) {
     const row = i => one =>
       i < one.values.length ? h('div', { class: 'tip-row' }, date(one, i), h('b', {}, money(one.values[i]))) : null;
     return [
-      [0, most / 2, most].map(value => [
-        s('line', { class: 'grid', x1: left, x2: width, y1: y(value), y2: y(value) }),
-        text(left - 8, y(value) + 4, roundMoney(value), { class: 'end' }),
-      ]),
+      gridLines(most, left, width, y, roundMoney),
       s('path', { class: 'area', d: `${line(now)}V${bottom}H${left}Z` }),
       periods.toReversed().map(one => s('path', { class: `line ${one.key}`, d: line(one) })),
       text(left, bottom + 17, date(now, 0, false)),
@@ -176,10 +173,7 @@ export function trend({ ladder, points, versions }) {
     const isLate = ({ day }) => x(day) > width / 2;
     return [
       bands,
-      [0, 0.5, 1].map(part => [
-        s('line', { class: 'grid', x1: left, x2: width - right, y1: y(most * part), y2: y(most * part) }),
-        text(left - 8, y(most * part) + 4, num(most * part), { class: 'end' }),
-      ]),
+      gridLines(most, left, width - right, y, num),
       isShort
         ? [
             text(left, bottom + 17, dated(points[0].day, false)),
@@ -246,7 +240,7 @@ export function flows(ladder, moves, isRanked, label) {
       .sort((a, b) => place(a.from) - place(b.from) || place(a.to) - place(b.to)),
     lefts = [...order, null].filter(name => known.some(m => m.from === name)),
     rights = order.filter(name => known.some(m => m.to === name)),
-    total = known.reduce((sum, m) => sum + m.customers, 0),
+    total = sum(known, 'customers'),
     count = (key, name) => known.reduce((sum, m) => sum + (m[key] === name ? m.customers : 0), 0),
     room = 36,
     height = Math.max(lefts.length, rights.length) * room + 190,
@@ -343,8 +337,8 @@ export function minutes(values, { label, unit, times }) {
 // Shows the first items, and the others behind a disclosure. `draw` presents some items.
 export function folded(items, most, draw) {
   if (items.length <= most + 1) return [draw(items)];
-  const summary = h('summary', {}, icon('right', 12), t('items.more', { n: items.length - most }));
-  return [draw(items.slice(0, most)), h('details', { class: 'fold' }, summary, draw(items.slice(most)))];
+  const title = t('items.more', { n: items.length - most });
+  return [draw(items.slice(0, most)), expander({ class: 'fold' }, title, draw(items.slice(most)))];
 }
 
 // Makes the links of a grid one stop of the Tab key, and lets the arrow keys move between them.
@@ -379,7 +373,7 @@ export function arrowKeys(grid) {
  */
 export function ring(ladder, rows) {
   const [SIZE, THICKNESS, GAP] = [150, 24, 1.5],
-    total = rows.reduce((sum, row) => sum + row.count, 0),
+    total = sum(rows, 'count'),
     filled = rows.filter(row => row.count),
     label = filled.map(row => `${rungName(ladder, row.rung)} ${pct(row.count / total)}`).join(t('comma')),
     radius = (SIZE - THICKNESS) / 2,
@@ -417,3 +411,20 @@ export function ring(ladder, rows) {
     ];
   });
 }
+
+/** @type {(rows: import('./portraits.js').Bar[], most: number) => HTMLElement} */
+export const barList = (rows, most) =>
+  h(
+    'ul',
+    { class: 'stages' },
+    rows.map(({ name, link, count, aside, isRest }) =>
+      h(
+        'li',
+        { class: isRest ? 'rank-last' : null },
+        h(link ? 'a' : 'span', { class: link && 'cover', href: link }, h('bdi', {}, name)),
+        h('b', {}, num(count)),
+        h('span', { class: 'stage-change' }, aside),
+        meter(count / most),
+      ),
+    ),
+  );

@@ -27,9 +27,12 @@ import {
   warningTag,
   fineMoney,
   sections,
+  expander,
+  fact,
 } from './ui.js';
 import { playbooksCard } from './campaigns.js';
 import { changes, worthShowing } from './changes.js';
+import { folded } from './charts.js';
 import { tolerance } from './delays.js';
 import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
@@ -105,12 +108,7 @@ function orders(c) {
     );
   const list = some =>
     h('table', { class: 'plain' }, h('caption', { class: 'sr' }, t('orders.kept')), h('tbody', {}, some.map(row)));
-  const [first, others] = [c.orders_kept.slice(0, 4), c.orders_kept.slice(4)];
-  if (!others.length) return list(first);
-  return [
-    list(first),
-    h('details', {}, h('summary', {}, icon('right', 12), t('orders.more', { n: others.length })), list(others)),
-  ];
+  return folded(c.orders_kept, 4, list);
 }
 
 // The first change that leaves him lower than he stands today.
@@ -178,8 +176,6 @@ function openSince({ warning, since }, past) {
 function facts(c) {
   const n = days(),
     key = `${n}d`,
-    fact = (name, value, note) =>
-      h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note))),
     hasRisk = c.scores?.horizon && c.orders_total > 0,
     // A total is named only if it says more than the figure above it.
     orders = c.orders_total !== c.orders[key] && t('total.orders', { n: c.orders_total }),
@@ -248,12 +244,7 @@ export default {
         bars(a.rule, a.conditions, c.fit),
       );
     const fold = o =>
-      h(
-        'details',
-        {},
-        h('summary', {}, icon('right', 12), `${ladderName(o.ladder)}: `, h('b', {}, rungName(o.ladder, o.rung))),
-        why(o, false, c),
-      );
+      expander({}, [`${ladderName(o.ladder)}: `, h('b', {}, rungName(o.ladder, o.rung))], why(o, false, c));
     const refunded = c.orders_kept.filter(o => o.refunded).length,
       ordersNote = refunded > 0 && t('orders.kept.refunded', { n: refunded });
     const reasons = [

@@ -1,6 +1,6 @@
 // Words for what decides a tier besides its own rule: earlier rules, the margin, the hold and the grace period.
 import { masked } from './api.js';
-import { t, day, ladderName, pct, rungName, zh, DAY } from './ui.js';
+import { t, day, ladderName, pct, rungName, DAY, paragraph } from './ui.js';
 
 /**
  * @typedef {{grace: number, hold: number, margin: string}} Settings A ladder's. The durations are in ms.
@@ -20,9 +20,6 @@ export function tolerance(margin, rule) {
     side = hasOnly('>', '<') ? 'under' : hasOnly('<', '>') ? 'over' : 'both';
   return t(`margin.${side}`, { a: pct(1 - 1 / margin, 1), b: pct(margin - 1, 1) });
 }
-
-/** @type {(...sentences: *) => string} */
-const paragraph = (...sentences) => sentences.filter(Boolean).join(zh() ? '' : ' ');
 
 /** @type {(ladder: Settings & {rungs: {kept?: Kept}[]}) => string} It is empty without a grace period or a margin. */
 export function delays({ grace, margin, rungs }) {

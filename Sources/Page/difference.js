@@ -1,5 +1,5 @@
 // Describes in words how an edit changes a ladder, a warning, a tag or a playbook.
-import { h, t, clock, day, icon, labelled, ladderName, ownName, pct, playbookName, rungName, tagName, warningName } from './ui.js';
+import { h, t, clock, day, labelled, ladderName, ownName, pct, playbookName, rungName, tagName, warningName, expander } from './ui.js';
 import { inWords } from './meaning.js';
 
 /** @typedef {{kind: string, name: string, before: ?Object, after: ?Object}} Change */
@@ -73,5 +73,5 @@ export function difference(change, _, all) {
   // The rows of a ladder name their rungs.
   const isNamed = all.length === 1 && before?.rungs && after && !differs({ ...before, rungs: [] }, { ...after, rungs: [] });
   if (all.length <= 2) return h('div', { class: 'difference' }, !(isNamed && list.firstChild) && title, list);
-  return h('details', { class: 'difference' }, h('summary', {}, icon('right', 12), title), list);
+  return expander({ class: 'difference' }, title, list);
 }

@@ -1,10 +1,9 @@
 // Previews, confirms and applies a change to the rules or playbooks.
 import { names, ask, learn, renew, session, Refusal } from './api.js';
-import { h, t, icon, labelled, ladderName, note, ownName, rung, tagName } from './ui.js';
+import { h, t, icon, labelled, ladderName, note, ownName, rung, tagName, caution } from './ui.js';
 import { waitingMoves, waitingUpdates } from './delays.js';
 import { openDialog } from './dialog.js';
 import { difference } from './difference.js';
-import { caution } from './fit.js';
 import { explained } from './refusals.js';
 import { useDraftFit } from './sentences.js';
 

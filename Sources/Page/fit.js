@@ -1,5 +1,5 @@
 // Describes the fit behind the risks and scores: whether it is in force, how old it is, and why it has no model.
-import { h, t, icon, day } from './ui.js';
+import { h, t, day, expander, warnedTag } from './ui.js';
 
 // Returns a sentence that says why there are no risks, or null if there is a model.
 export function noModel({ no_model: missing, customers, history_days: days }) {
@@ -14,18 +14,11 @@ export function noModel({ no_model: missing, customers, history_days: days }) {
   });
 }
 
-export const provisionalTag = fit => fit.provisional && h('span', { class: 'tag warned' }, t('fit.provisional'));
-
-export const caution = words => h('p', { class: 'warning' }, icon('alert'), words);
+export const provisionalTag = fit => fit.provisional && warnedTag(t('fit.provisional'));
 
 /** @type {(head: {title: string, kind?: string, isOpen?: boolean}, ...body: *) => HTMLElement} */
 export const foldedCard = ({ title, kind = '', isOpen }, ...body) =>
-  h(
-    'details',
-    { class: `card ${kind}`, open: isOpen },
-    h('summary', {}, icon('right', 12), h('b', {}, title)),
-    h('div', { class: 'card-body' }, body),
-  );
+  expander({ class: `card ${kind}`, open: isOpen }, h('b', {}, title), h('div', { class: 'card-body' }, body));
 
 // The fit and its caveats, for the view's disclosure.
 export const fitNotes = ({ fit, needs_fit: needsFit }) => [

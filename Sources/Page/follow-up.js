@@ -164,7 +164,7 @@ function calls(rows, x, list) {
       cell: r => [mayRecord() ? actions(r) : null, elsewhere(r.customer_id)],
     },
   ];
-  return table(columns.filter(Boolean), rows, { caption: t(`tab.${list}`), kind: 'rows calls' });
+  return table(columns, rows, { caption: t(`tab.${list}`), kind: 'rows calls' });
 }
 
 function tabs(x, q) {

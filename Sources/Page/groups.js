@@ -1,6 +1,6 @@
 // Find groups: the groups that `rfmd suggest` proposes, counted today, each ready to be saved as a segment.
 import { ask, href, loadSegments, segments, unscoped, Refusal } from './api.js';
-import { h, t, small, choices, icon, money, num, pct } from './ui.js';
+import { h, t, small, choices, icon, money, num, pct, expander, meter } from './ui.js';
 import { inWords } from './meaning.js';
 import { saveButton } from './segments.js';
 
@@ -28,7 +28,7 @@ function description({ where, customers, spend, orders, recency }) {
   };
   return [
     h('p', { class: 'sentence' }, t('groups.averages', averages)),
-    h('details', {}, h('summary', {}, icon('right', 12), t('groups.rule')), rule),
+    expander({}, t('groups.rule'), rule),
   ];
 }
 
@@ -62,8 +62,7 @@ function groupRow(group, name, revenue) {
     saved = segments.find(segment => segment.where === where),
     list = href('customers', { ...unscoped(), ...(saved ? { segment: saved.name } : { rule: where }) }),
     size = h('a', { class: 'text', href: list }, t('n.customers', { n: customers }));
-  const bar = h('span', { class: 'bar' }, h('i', { style: { width: `${(100 * spend) / revenue}%` } })),
-    share = revenue > 0 && [h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })), bar],
+  const share = revenue > 0 && [h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })), meter(spend / revenue)],
     title = h('h2', {}, saved?.name ?? name);
   return h(
     'li',

@@ -24,6 +24,7 @@ import {
   ruleDate,
   shareOfOrders,
   threshold,
+  outermost,
 } from './terms.js';
 
 // The numbers of a rule, and where they stand. The digits of a date are not among them.
@@ -34,15 +35,14 @@ export const numbers = rule =>
 
 // A part of a rule in two or more, at a sign that stands outside of parentheses and quotes.
 function split(rule, [from, to], sign) {
-  const cuts = [];
-  let [depth, start] = [0, from];
-  for (const { 0: part, index } of masked(rule).slice(from, to).matchAll(/[()]|&&|\|\|/g)) {
-    depth += part === '(' ? 1 : part === ')' ? -1 : 0;
-    if (part !== sign || depth) continue;
-    cuts.push([start, from + index]);
-    start = from + index + sign.length;
-  }
-  return [...cuts, [start, to]];
+  let start = from;
+  return outermost(masked(rule).slice(from, to))
+    .split(sign)
+    .map(part => {
+      const span = [start, start + part.length];
+      start += part.length + sign.length;
+      return span;
+    });
 }
 function trim(rule, [from, to]) {
   const text = rule.slice(from, to);
@@ -57,7 +57,7 @@ export function parse(rule, span) {
     const parts = split(rule, [from, to], sign);
     if (parts.length > 1) return { joint, kids: parts.map(part => parse(rule, part)) };
   }
-  if (!/^!?\s*\(/.test(text) || closes(rule, rule.indexOf('(', from)) !== to - 1) return { span: [from, to], text };
+  if (!/^!?\s*\( *\)$/.test(outermost(masked(text)))) return { span: [from, to], text };
   return text[0] === '!' ? { not: parse(rule, [from + 1, to]) } : parse(rule, [from + 1, to - 1]);
 }
 
@@ -229,16 +229,6 @@ export function meaning(rule, field, { isSentence = false, isInForce = false, is
     shown = isInForce || hasModel() ? applicable(whole) : whole,
     isWaiting = shown === false && isSentence && !hasModel();
   return [told(isDecided(shown) ? whole : shown, false, isFirst), isWaiting ? t('aside', { x: t('fitted.waiting') }) : ''];
-}
-// Where the parenthesis that opens at a place is closed.
-function closes(rule, from) {
-  const flat = masked(rule);
-  let depth = 0;
-  for (let at = from; at < rule.length; at += 1) {
-    depth += flat[at] === '(' ? 1 : flat[at] === ')' ? -1 : 0;
-    if (!depth) return at;
-  }
-  return -1;
 }
 
 // Stands for `field` in a sentence.

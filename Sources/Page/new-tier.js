@@ -1,11 +1,10 @@
 // The form in which a manager adds a tier, or splits one.
 import { names, segments } from './api.js';
-import { t, identifier, labelled, ordered, rungName, topTier } from './ui.js';
+import { t, identifier, labelled, ordered, rungName, topTier, caution } from './ui.js';
 import { builder } from './builder.js';
 import { allFields } from './conditions.js';
 import { field, inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, review } from './edits.js';
-import { caution } from './fit.js';
 import { dropDown } from './selection.js';
 import { REMINDER_TAG, definitionOf, withReminder } from './templates.js';
 import { candidates, inherits, outOfReach, rungEdits, widened } from './tier-edits.js';

@@ -1,11 +1,10 @@
 // One-off campaigns from a selection of customers: exporting its recipients, leading to the form that sends it, and
 // deleting it. It also has the fields that the export shares with that form.
 import { names, session, address, ask, href, isFiles, may, renew, url } from './api.js';
-import { h, t, small, clock, day, icon, note, playbookName } from './ui.js';
+import { h, t, small, clock, day, icon, note, playbookName, whose, caution } from './ui.js';
 import { download, inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, mayManage } from './edits.js';
 import { formatParameters } from './export.js';
-import { caution } from './fit.js';
 import { numberAdvice, typedNumber } from './numbers.js';
 import { fold } from './uplift.js';
 
@@ -128,11 +127,10 @@ export function campaignTools({ name: own, playbook: id = own, kind, entered, se
   };
   const text = t(isInUse ? 'campaign.delete.playbook' : 'campaign.delete.text'),
     onclick = () => openDialog({ title: t('campaign.delete.title', { name }), text, action: t('delete') }, remove),
-    which = () => h('span', { class: 'sr' }, t('aside', { x: name })),
     link = { class: 'button', href: recipientsURL(id), download: true };
   return [
-    (kind === 'one_off' || isSent) && h('a', link, t('oneoff.again'), which()),
+    (kind === 'one_off' || isSent) && h('a', link, t('oneoff.again'), whose(name)),
     // Until a sent campaign has ended, deleting its results would make it look unsent.
-    !(isSent && isInUse) && h('button', { type: 'button', class: 'quiet', onclick }, t('campaign.delete'), which()),
+    !(isSent && isInUse) && h('button', { type: 'button', class: 'quiet', onclick }, t('campaign.delete'), whose(name)),
   ];
 }

@@ -1,6 +1,6 @@
 // Is it well, and if not, what do I do?
 import { ask, href, isDemo, isFiles, knownUntil, rfmd, service, session } from './api.js';
-import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName } from './ui.js';
+import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName, fact, plainTable, sum, orDash, warnedTag } from './ui.js';
 import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
 import { fold } from './uplift.js';
@@ -35,9 +35,8 @@ const span = seconds =>
         : seconds < 48 * HOUR
           ? t('n.hours', { n: Math.round(seconds / HOUR) })
           : t('n.days', { n: Math.floor(seconds / HOUR / 24) });
-const known = (x, words) => (x === null || x === undefined ? '–' : words(x));
 /** @type {(at: ?string) => string} */
-const fullTime = at => known(at, x => `${day(x)} ${clock(x)}`);
+const fullTime = at => orDash(at, x => `${day(x)} ${clock(x)}`);
 
 /** @type {(alert: {input: ?string, last_delivery: ?string}) => {input: string, time: string}} */
 export const stopWords = ({ input, last_delivery: at }) => ({ input: input ?? t('input.any'), time: fullTime(at) });
@@ -58,7 +57,7 @@ export const problemNotice = ([worst] = []) =>
 function troubles(x) {
   const d = x.daemon,
     away = x.parts.filter(s => s.state === 'away'),
-    lost = x.rejected.reduce((sum, r) => sum + r.last_24h, 0),
+    lost = sum(x.rejected, 'last_24h'),
     problems = x.problems ?? [],
     kinds = [...new Set(problems.map(each => each.kind))],
     stops = kinds.filter(kind => STOPPING.includes(kind)),
@@ -126,8 +125,6 @@ const advice = ([name, why, text, words]) =>
 function facts(x) {
   const d = x.daemon,
     last = x.minutes.at(-1);
-  const fact = (name, value, note) =>
-    h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note)));
   return h(
     'section',
     { class: 'card facts' },
@@ -137,29 +134,29 @@ function facts(x) {
       fact(
         t('lag'),
         span(d?.lag_seconds ?? null),
-        known(d?.lag_records, n => t('lag.records', { n })),
+        orDash(d?.lag_records, n => t('lag.records', { n })),
       ),
       fact(
         t('pace'),
-        known(last?.records_per_second, n => t('per.second', { n: num(n) })),
+        orDash(last?.records_per_second, n => t('per.second', { n: num(n) })),
         t('pace.note'),
       ),
       fact(
         t('memory'),
-        known(d?.memory_bytes, size),
+        orDash(d?.memory_bytes, size),
         d?.memory_limit_bytes ? t('memory.of', { x: size(d.memory_limit_bytes) }) : null,
       ),
       fact(
         t('snapshot'),
-        known(d?.snapshot_age_seconds, n => t('time.ago', { x: span(n) })),
+        orDash(d?.snapshot_age_seconds, n => t('time.ago', { x: span(n) })),
         t('snapshot.note'),
       ),
       fact(
         t('backup'),
-        known(d?.backup_age_seconds, n => t('time.ago', { x: span(n) })),
+        orDash(d?.backup_age_seconds, n => t('time.ago', { x: span(n) })),
         t('backup.note'),
       ),
-      fact(t('running'), known(d?.up_seconds, span), d && t('version', { x: d.version })),
+      fact(t('running'), orDash(d?.up_seconds, span), d && t('version', { x: d.version })),
     ),
   );
 }
@@ -186,7 +183,7 @@ const rejected = x =>
       [
         { head: t('reason'), class: 'wide m-a', cell: r => [h('b', {}, t(`reject.${r.reason}`)), small(t(`mend.${r.reason}`)), commands(r)] },
         { head: t('last.day'), num: true, class: 'm-b', cell: r => num(r.last_24h) },
-        { head: t('last.time'), class: 'hide-s', cell: r => known(r.last, at => moment(at, x.as_of)) },
+        { head: t('last.time'), class: 'hide-s', cell: r => orDash(r.last, at => moment(at, x.as_of)) },
       ],
       x.rejected,
       { caption: t('rejected') },
@@ -214,7 +211,7 @@ const deliveryFact = (key, value) => h('div', {}, h('dt', { class: 'small' }, t(
 const remedy = (text, line) => h('div', {}, small(text), line && command(line));
 
 function destination(d) {
-  const fact = (key, value = num(d.counts[key])) => deliveryFact(key, value),
+  const count = (key, value = num(d.counts[key])) => deliveryFact(key, value),
     waiting = d.counts.waiting + d.counts.sending;
   return h(
     'div',
@@ -230,9 +227,9 @@ function destination(d) {
     h(
       'dl',
       {},
-      waiting > 0 && [fact('waiting', num(waiting)), fact('oldest', span(d.oldest_seconds))],
-      fact('done'),
-      ['refused', 'in_doubt', 'lost', 'expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => fact(key)),
+      waiting > 0 && [count('waiting', num(waiting)), count('oldest', span(d.oldest_seconds))],
+      count('done'),
+      ['refused', 'in_doubt', 'lost', 'expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => count(key)),
     ),
     remedies(d).map(([key, text]) => remedy(t(`remedy.${key}`), text)),
   );
@@ -246,7 +243,7 @@ function orphan({ name, messages, actions, first_expires_at: expiry, moves_to: s
   return h(
     'div',
     { class: 'destination' },
-    h('p', { class: 'tags' }, h('b', {}, name), h('span', { class: 'tag warned' }, t('delivery.orphaned'))),
+    h('p', { class: 'tags' }, h('b', {}, name), warnedTag(t('delivery.orphaned'))),
     h(
       'dl',
       {},
@@ -277,7 +274,7 @@ function sources(inputs) {
     { head: t('input.order'), cell: ([, latest]) => latest },
     live.some(i => i.refused.length) && { head: t('input.refused'), cell: refusals },
   ];
-  return card({ title: t('inputs') }, table(columns.filter(Boolean), rows, { caption: t('inputs'), kind: 'plain' }));
+  return card({ title: t('inputs') }, plainTable(t('inputs'), columns, rows));
 }
 
 const shards = x =>
@@ -295,8 +292,8 @@ const shards = x =>
           },
           { head: t('people'), num: true, cell: s => num(s.customers) },
           { head: t('lag'), num: true, cell: s => span(s.lag_seconds) },
-          { head: t('waiting'), num: true, cell: s => known(s.lag_records, n => num(n)) },
-          { head: t('snapshot'), num: true, cell: s => known(s.snapshot_seconds, n => t('time.ago', { x: span(n) })) },
+          { head: t('waiting'), num: true, cell: s => orDash(s.lag_records, n => num(n)) },
+          { head: t('snapshot'), num: true, cell: s => orDash(s.snapshot_seconds, n => t('time.ago', { x: span(n) })) },
         ],
         x.parts,
         { caption: t('shards'), kind: 'plain' },
@@ -308,9 +305,9 @@ function outputs(x) {
   const columns = [
     { head: t('topic'), cell: o => h('code', {}, o.topic) },
     { head: t('last.day'), num: true, cell: o => num(o.last_24h) },
-    { head: t('last.time'), num: true, cell: o => known(o.last, at => moment(at, x.as_of)) },
+    { head: t('last.time'), num: true, cell: o => orDash(o.last, at => moment(at, x.as_of)) },
   ];
-  return card({ title: t('outputs'), note: t('outputs.note') }, table(columns, x.outputs, { caption: t('outputs'), kind: 'plain' }));
+  return card({ title: t('outputs'), note: t('outputs.note') }, plainTable(t('outputs'), columns, x.outputs));
 }
 
 export default {

@@ -6,7 +6,6 @@ import {
   about,
   icon,
   card,
-  table,
   named,
   rung,
   rungName,
@@ -19,8 +18,10 @@ import {
   day,
   dated,
   heading,
+  plainTable,
+  sum,
 } from './ui.js';
-import { amount, sum, trend, ring } from './charts.js';
+import { amount, trend, ring } from './charts.js';
 import { begun } from './changes.js';
 import { isOpen, reason } from './follow-up.js';
 import { problemNotice, stopWords } from './operations.js';
@@ -204,7 +205,7 @@ function tierShares(ladder, x) {
   return card(
     { title, note: sizesNote(x, end) + (sum(ladder.rungs, 'prospects') ? t('ring.buyers') : ''), kind: 'tier-shares' },
     ring(ladder.name, end.rows),
-    table(columns.filter(Boolean), end.rows, { caption: title, kind: 'plain' }),
+    plainTable(title, columns, end.rows),
   );
 }
 
@@ -234,7 +235,7 @@ function trendParts({ ladder, points, versions, reconstruction }) {
       h(
         'div',
         { class: 'scroll', tabindex: 0 },
-        table(columns, known.toReversed(), { caption: title, kind: 'plain' }),
+        plainTable(title, columns, known.toReversed()),
       ),
     ],
   };

@@ -1,6 +1,6 @@
 // The period of a view: its name, its dates, and the controls that choose it.
 import { href } from './api.js';
-import { h, t, translation, icon, dated, monthName, pct, zh, DAY, popup } from './ui.js';
+import { h, t, translation, icon, dated, monthName, pct, zh, DAY, popup, warnedTag } from './ui.js';
 
 /**
  * @typedef {{from: string, to: string}} Days
@@ -103,6 +103,6 @@ export const periodDates = ({ period: shown, comparison }) =>
     'p',
     { class: 'period-dates' },
     h('b', {}, dateRange(shown)),
-    shown.complete ? null : h('span', { class: 'tag warned' }, t('period.unfinished')),
+    shown.complete ? null : warnedTag(t('period.unfinished')),
     comparison ? h('span', {}, t('period.compared', { days: dateRange(comparison) })) : null,
   );

@@ -1,9 +1,8 @@
 // Shows whom a playbook would have reached, and has the buttons that change, pause, resume or end it.
 import { may } from './api.js';
-import { h, t, about, num, pct, playbookName, topTier } from './ui.js';
+import { h, t, about, num, pct, playbookName, topTier, caution } from './ui.js';
 import { openDialog } from './dialog.js';
 import { apply, editButton, mayManage, review } from './edits.js';
-import { caution } from './fit.js';
 import { formLink } from './one-off.js';
 import { reminderEdits, REMINDER_TAG } from './templates.js';
 

@@ -1,6 +1,6 @@
 // One customer's portrait: their attributes and tags, their indices, and what they like.
 import { names } from './api.js';
-import { h, t, small, icon, card, fieldName, tagName, actionName, dated, day, num } from './ui.js';
+import { h, t, small, card, fieldName, tagName, actionName, dated, day, num, expander, meter, warnedTag } from './ui.js';
 import { hourName, truthName, weekdayName } from './labels.js';
 import { bars } from './why.js';
 
@@ -22,7 +22,7 @@ function valueOf(type, value) {
   if (value === null) return h('span', { class: 'quiet-text' }, t('unknown'));
   if (type === 'date') return dated(value, true);
   if (type === 'number') return num(value, 6);
-  if (type === 'consent' && !value) return h('span', { class: 'tag warned' }, truthName(type, value));
+  if (type === 'consent' && !value) return warnedTag(truthName(type, value));
   return typeof value === 'boolean' ? truthName(type, value) : h('bdi', {}, value);
 }
 
@@ -33,7 +33,7 @@ export const tagNames = row => (structure(row.tags) ?? []).map(tagName);
 export const refusalsOf = row =>
   Object.entries(structure(row.consents) ?? {})
     .filter(([, isGranted]) => isGranted === false)
-    .map(([name]) => h('span', { class: 'tag warned' }, fieldName(name), t('colon'), t('consent.refused')));
+    .map(([name]) => warnedTag(fieldName(name), t('colon'), t('consent.refused')));
 
 // A contact gets a link if its name and its value fit. A refused consent with such a name withholds the link.
 const CHANNELS = [
@@ -84,12 +84,7 @@ function attributesCard(customer) {
     active = rules.filter(rule => rule.active);
   if (!rows.length && !rules.length) return null;
   const reason = ({ tag, rule, conditions }) =>
-    h(
-      'details',
-      {},
-      h('summary', {}, icon('right', 12), h('span', { class: 'tag persona' }, tagName(tag))),
-      bars(rule, conditions, customer.fit),
-    );
+    expander({}, h('span', { class: 'tag persona' }, tagName(tag)), bars(rule, conditions, customer.fit));
   return card(
     { title: t('portrait'), kind: 'portrait' },
     rows.length ? pairs(rows) : null,
@@ -108,7 +103,7 @@ function indicesCard(indices) {
       {},
       h('span', {}, t(`index.${name}`)),
       h('b', {}, value === null ? '–' : num(value)),
-      h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${value ?? 0}%` } })),
+      meter(value / 100),
       h('span', { class: 'small' }, value === null ? t('indices.absent') : t(note, { x: value })),
     );
   };

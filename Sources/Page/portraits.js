@@ -18,8 +18,11 @@ import {
   money,
   heading,
   sections,
+  footnote,
+  plainTable,
+  sum,
 } from './ui.js';
-import { arrowKeys, explain, folded, scrolling, sum } from './charts.js';
+import { arrowKeys, explain, folded, scrolling, barList } from './charts.js';
 import { groupingName, groupName, hourName, weekdayName } from './labels.js';
 import { changeFrom, dateRange, lastDays, periodMenu } from './periods.js';
 import { regionsCard } from './regions.js';
@@ -56,23 +59,6 @@ function linksOf(query) {
     },
   };
 }
-
-/** @type {(rows: Bar[], most: number) => HTMLElement} */
-const barList = (rows, most) =>
-  h(
-    'ul',
-    { class: 'stages' },
-    rows.map(({ name, link, count, aside, isRest }) =>
-      h(
-        'li',
-        { class: isRest ? 'rank-last' : null },
-        h(link ? 'a' : 'span', { class: link && 'cover', href: link }, h('bdi', {}, name)),
-        h('b', {}, num(count)),
-        h('span', { class: 'stage-change' }, aside),
-        h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${(count / most) * 100}%` } })),
-      ),
-    ),
-  );
 
 /** @type {(rows: Bar[]) => Array} */
 function bars(rows) {
@@ -135,7 +121,7 @@ function dimensionCard(dimension, days, links) {
   ].filter(Boolean);
   const draw = some => {
     const rows = some.toSorted((a, b) => b.sales[measure] - a.sales[measure]);
-    return table(columns, rows, { caption: title, kind: 'plain' });
+    return plainTable(title, columns, rows);
   };
   return card(
     { title, note: t(note, { n: days }), kind: 'dimension' },
@@ -237,7 +223,7 @@ function byTimeCard({ by_time: cells, days }, links) {
   return card(
     { title: t('portraits.by.time'), note, kind: 'by-time' },
     peak.orders
-      ? [arrowKeys(grid()), h('p', { class: 'small footnote' }, t('portraits.peak', { when: when(peak) }))]
+      ? [arrowKeys(grid()), footnote(t('portraits.peak', { when: when(peak) }))]
       : h('p', { class: 'quiet-text' }, t('portraits.no.orders')),
   );
 }

@@ -1,5 +1,5 @@
 // Marks and explains the days that rfmd did not record, but computed from the orders.
-import { h, t, icon, dated, DAY } from './ui.js';
+import { h, t, icon, dated, DAY, footnote } from './ui.js';
 
 /**
  * @typedef {{running: boolean, from: ?string, until: ?string,
@@ -40,16 +40,14 @@ export const beginsWithData = (reconstruction, first) =>
 function originKey(origins) {
   const used = ['reconstructed', 'estimated'].filter(origin => origins.includes(origin)),
     sentence = origin => [h('b', {}, t(`origin.${origin}`)), t('colon'), t(`origin.${origin}.note`), ' '];
-  return used.length ? h('p', { class: 'small footnote' }, used.map(sentence)) : null;
+  return used.length ? footnote(used.map(sentence)) : null;
 }
 
 /** @type {(reconstruction: ?Reconstruction, origins: Origin[]) => ?HTMLElement} The same, with dates and reasons. */
 export function originDetails(reconstruction, origins) {
   if (!reconstruction?.until || !origins.some(Boolean)) return originKey(origins);
   const reasons = origins.includes('estimated') ? reconstruction.estimates : [];
-  return h(
-    'p',
-    { class: 'small footnote' },
+  return footnote(
     t('origin.days', { a: dated(reconstruction.from), b: dated(reconstruction.until) }),
     reasons.map(({ reason, until }) => [' ', t(`origin.${reason}`, { day: dated(until) })]),
   );

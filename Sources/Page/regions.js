@@ -1,6 +1,6 @@
 // Compares regions by revenue, repeat rate and risk, on a tile map where there is one, and as ranked bars.
 import { literal } from './api.js';
-import { h, t, small, card, choices, table, fieldName, num, pct, money, roundMoney, zh } from './ui.js';
+import { h, t, small, card, choices, table, fieldName, num, pct, money, roundMoney, zh, meter, footnote } from './ui.js';
 import { arrowKeys, explain, folded, scrolling } from './charts.js';
 import { changeFrom, dateRange } from './periods.js';
 import { riskText } from './risk.js';
@@ -111,11 +111,7 @@ function ranking(regions, attribute, measure, available) {
   const name = region => [
     h('a', { class: 'cover', href: region.link }, h('bdi', {}, region.name)),
     region.spellings.length > 1 ? h('small', {}, ' ', h('bdi', {}, region.spellings.join(' / '))) : null,
-    h(
-      'span',
-      { class: 'bar', 'aria-hidden': 'true' },
-      h('i', { style: { width: `${(Math.max(0, region[measure] ?? 0) / most) * 100}%` } }),
-    ),
+    meter(Math.max(0, region[measure] ?? 0) / most),
   ];
   const columns = [
     { head: fieldName(attribute), cell: name },
@@ -178,9 +174,7 @@ export function regionsCard({ regions: report, attributes, days, sales_period: p
           scrolling(fieldName(attribute), ranking(regions, attribute, measure, available)),
         )
       : null,
-    h(
-      'p',
-      { class: 'small footnote' },
+    footnote(
       t('regions.all', { x: overall }),
       distinct > rows.length ? [' ', t('regions.cut', { a: rows.length, n: distinct })] : null,
       ' ',

@@ -16,8 +16,11 @@ import {
   monthName,
   zh,
   heading,
+  footnote,
+  whose,
+  plainTable,
 } from './ui.js';
-import { asTable, explain, plot, round, scrolling, text, wide } from './charts.js';
+import { asTable, explain, plot, round, scrolling, text, wide, gridLines } from './charts.js';
 import { download, openDialog, selectField } from './dialog.js';
 import { dateRange, dayCount, during } from './periods.js';
 import { scopeName } from './selection.js';
@@ -125,10 +128,7 @@ function bars(months) {
       );
     };
     return [
-      [0, most / 2, most].map(value => [
-        s('line', { class: 'grid', x1: left, x2: width, y1: y(value), y2: y(value) }),
-        text(left - 8, y(value) + 4, roundMoney(value), { class: 'end' }),
-      ]),
+      gridLines(most, left, width, y, roundMoney),
       months.map(bar),
     ];
   });
@@ -163,7 +163,7 @@ function monthsCard(months) {
       keys.map(key => h('li', {}, h('i', { class: `part-${key}` }), t(`revenue.${key}`))),
     ),
     bars(months),
-    asTable(title, table(columns, months.toReversed(), { caption: title, kind: 'plain' })),
+    asTable(title, plainTable(title, columns, months.toReversed())),
   );
 }
 
@@ -187,7 +187,7 @@ function cohortsCard(cohorts) {
         style: { '--heat': `${Math.round((cell.share / most) * 50)}%` },
       },
       pct(cell.share),
-      cell.complete ? null : h('span', { class: 'sr' }, t('aside', { x: t('period.unfinished') })),
+      cell.complete ? null : whose(t('period.unfinished')),
     );
   };
   const columns = [
@@ -205,7 +205,7 @@ function cohortsCard(cohorts) {
   return card(
     { title, note: t('cohorts.note') },
     scrolling(title, table(columns, rows, { caption: title, kind: 'cohorts' })),
-    rows.some(cohort => cohort.includes_earlier) && h('p', { class: 'small footnote' }, t('cohorts.earlier')),
+    rows.some(cohort => cohort.includes_earlier) && footnote(t('cohorts.earlier')),
   );
 }
 

@@ -1,7 +1,7 @@
 // Shows a customer's churn risk over time, and a radar of their scores.
 import { names } from './api.js';
-import { h, s, t, card, table, num, pct, money, ago, dated, isPresent, tip, DAY } from './ui.js';
-import { asTable, path, plot, text } from './charts.js';
+import { h, s, t, card, num, pct, money, ago, dated, isPresent, tip, DAY, plainTable } from './ui.js';
+import { asTable, path, plot, text, gridLines } from './charts.js';
 import { noModel, provisionalTag } from './fit.js';
 
 // Formats a risk. The model is never certain, so a risk is never shown as 0 % or 100 %.
@@ -40,10 +40,7 @@ function curve({ first_day: firstDay, past, future }, label, now) {
       hover = { onpointermove: point, onpointerleave: () => tip() };
     return [
       s('rect', { ...box, x: x(today), width: width - x(today), class: 'ahead' }),
-      [0, 0.5, 1].map(risk => [
-        s('line', { class: 'grid', x1: left, x2: width, y1: y(risk), y2: y(risk) }),
-        text(left - 6, y(risk) + 4, pct(risk), { class: 'end' }),
-      ]),
+      gridLines(1, left, width, y, pct),
       s('path', { class: 'line measured', d: line(0, today + 1) }),
       s('path', { class: 'line measured forecast', d: line(today) }),
       s('line', { class: 'today', x1: x(today), x2: x(today), y1: top - 4, y2: bottom }),
@@ -58,7 +55,7 @@ function curve({ first_day: firstDay, past, future }, label, now) {
       { head: t('risk'), num: true, cell: i => riskText(risks[i]) },
     ],
     rows = [...risks.keys()].filter(i => (i - today) % 14 === 0);
-  return [chart, asTable(t('risk.title'), table(columns, rows, { caption: t('risk.title'), kind: 'plain' }))];
+  return [chart, asTable(t('risk.title'), plainTable(t('risk.title'), columns, rows))];
 }
 
 export function riskCard({ fit, scores, risk_over_time: series, expected_loss: loss, as_of: now }) {

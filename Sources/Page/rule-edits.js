@@ -1,10 +1,10 @@
 // A manager's tools in the Rules view: Apply, labels, presets, removal, and the history with Undo.
 import { address, ask, href, keep, typed } from './api.js';
-import { h, t, small, clock, day, rungName, topTier, zh, DAY } from './ui.js';
+import { h, t, small, clock, day, rungName, topTier, zh, DAY, whose, caution } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { difference, differs, isOneOff, objectName } from './difference.js';
 import { apply, editButton, review } from './edits.js';
-import { caution, foldedCard } from './fit.js';
+import { foldedCard } from './fit.js';
 import { withReminder } from './templates.js';
 import { authorName, knownReason } from './refusals.js';
 
@@ -62,7 +62,7 @@ function rename(edits, rule) {
 /** @type {(edits: ?Edits, rule: Rule) => ?HTMLElement} Renames a rung, or removes an object that an edit defines. */
 export function ruleButton(edits, rule) {
   const object = edits && objectOf(edits, rule),
-    label = (key, x) => [t(key), h('span', { class: 'sr' }, t('aside', { x }))];
+    label = (key, x) => [t(key), whose(x)];
   if (object && rule.rung)
     return editButton(label('edit.rename', rungName(rule.ladder, rule.rung)), 'text', () => rename(edits, rule));
   if (object?.source !== 'edit') return null;

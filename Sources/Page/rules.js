@@ -9,7 +9,6 @@ import {
   card,
   copier,
   day,
-  table,
   rung,
   rungName,
   ladderName,
@@ -21,9 +20,14 @@ import {
   num,
   pct,
   ordered,
+  expander,
+  whose,
+  plainTable,
+  caution,
+  sum,
 } from './ui.js';
 import { fault, inWords, meaning, numbers } from './meaning.js';
-import { caution, fitNotes, foldedCard } from './fit.js';
+import { fitNotes, foldedCard } from './fit.js';
 import { backtestCard } from './backtest.js';
 import { delays, evaluation, keptCount, keptSentence, precedence, waitingMoves } from './delays.js';
 import { loadEdits, mayManage, moveList } from './edits.js';
@@ -166,9 +170,9 @@ function editor(rule, change, apply) {
     others.replaceChildren(...[...words.querySelectorAll(':scope > * > .or')].slice(1));
   };
   draw();
-  const title = [t(others.firstChild ? 'rules.text.cases' : 'rules.text'), h('span', { class: 'sr' }, t('aside', { x: label }))],
+  const title = [t(others.firstChild ? 'rules.text.cases' : 'rules.text'), whose(label)],
     isOpen = !words.querySelector('input') || Boolean(words.querySelector('abbr')) || !isInForce() || Boolean(others.querySelector('.set')),
-    fold = h('details', { open: isOpen }, h('summary', {}, icon('right', 12), title), others, source),
+    fold = expander({ open: isOpen }, title, others, source),
     node = h('div', { class: 'editor' }, words, fold, problem);
   return {
     key,
@@ -185,8 +189,6 @@ function editor(rule, change, apply) {
   };
 }
 
-const total = (rows, key) => rows.reduce((sum, row) => sum + row[key], 0);
-
 // Whether a rung is there for customers without an order, of whom a shop without clicks has none. It has no revenue,
 // and either its rule requires no order, or it has no rule and takes whoever the other rungs leave.
 const isForNonBuyers = ({ expression, yearly_spend: spend }) =>
@@ -194,7 +196,7 @@ const isForNonBuyers = ({ expression, yearly_spend: spend }) =>
 
 // Warns if a rung holds so few or so many of the ladder's customers that it separates nobody.
 export function imbalance(ladder, entry, customers, rungs) {
-  const share = customers / total(rungs, 'customers');
+  const share = customers / sum(rungs, 'customers');
   if (rungs.length < 2 || !((share < 0.02 && !isForNonBuyers(entry)) || share >= 0.9)) return null;
   const x = pct(Math.floor(share * 1000) / 1000 || share, 1);
   return caution(rungName(ladder, entry.rung) + t('colon') + t(share < 0.02 ? 'rules.few' : 'rules.most', { x }));
@@ -210,16 +212,16 @@ function effects(x) {
   const ladders = x.ladders.filter(l => [...p.moves, ...draftOf(x, address().q)].some(each => each.ladder === l.name));
   const sizes = ladder => {
     const moves = p.moves.filter(m => m.ladder === ladder.name),
-      revenue = total(ladder.rungs, 'yearly_spend');
+      revenue = sum(ladder.rungs, 'yearly_spend');
     const rows = ordered(ladder.name)
       .flatMap(name => ladder.rungs.filter(r => r.rung === name))
       .map(r => {
         const [entering, leaving] = ['to', 'from'].map(end => moves.filter(m => m[end] === r.rung)),
-          after = key => r[key] + total(entering, key) - total(leaving, key);
+          after = key => r[key] + sum(entering, key) - sum(leaving, key);
         return { ...r, after: after('customers'), spendAfter: after('yearly_spend') };
       });
     const shift = (before, after) => (before === after ? after : [before, ' → ', h('b', {}, after)]),
-      all = total(rows, 'customers') || 1;
+      all = sum(rows, 'customers') || 1;
     const columns = [
       { head: ladderName(ladder.name), cell: r => rung(ladder.name, r.rung) },
       { head: t('nav.customers'), num: true, cell: r => [shift(num(r.customers), num(r.after)), t('aside', { x: pct(r.after / all) })] },
@@ -230,7 +232,7 @@ function effects(x) {
       },
     ];
     return [
-      table(columns.filter(Boolean), rows, { caption: t('preview'), kind: 'plain' }),
+      plainTable(t('preview'), columns, rows),
       p.kept?.some(each => each.ladder === ladder.name && keptCount(each)) && small(t('preview.kept')),
       notice(waitingMoves(moves)),
       rows.map(r => imbalance(ladder.name, r, r.after, rows)),

@@ -1,10 +1,9 @@
 // Saved segments: saving, comparing and deleting one.
 import { session, ask, change, filter, href, isFiles, may, renew, unscoped } from './api.js';
-import { h, t, day, identifier, money, num, ordered, pct, rung, table } from './ui.js';
+import { h, t, day, identifier, money, num, ordered, pct, rung, plainTable, caution, sum } from './ui.js';
 import { builder } from './builder.js';
 import { inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, loadEdits, mayManage, review } from './edits.js';
-import { caution } from './fit.js';
 import { inWords } from './meaning.js';
 
 /** @typedef {{id: number, name: string, where: string, author: ?string, time: string, problem?: string}} Segment */
@@ -82,7 +81,7 @@ async function figures(where) {
     [{ ladders }, spend, orders] = await Promise.all([ask('overview', { where }), ...sums]),
     ratio = (part, whole, format) => (+whole ? format(part / whole, 1) : '–');
   const shares = ({ name, rungs }) => {
-    const buyers = rungs.reduce((sum, one) => sum + one.customers, 0),
+    const buyers = sum(rungs, 'customers'),
       share = key => ratio(rungs.find(one => one.rung === key)?.customers ?? 0, buyers, pct);
     return ordered(name).map(key => [rung(name, key), share(key)]);
   };
@@ -103,7 +102,7 @@ async function compare({ name, where }) {
     heads = [t('segment.figure'), name, t('segment.none')],
     columns = heads.map((head, i) => ({ head, num: i > 0, cell: row => row[i] })),
     rows = own.map((row, i) => [...row, all[i][1]]),
-    fields = [table(columns, rows, { caption: title, kind: 'plain' })],
+    fields = [plainTable(title, columns, rows)],
     text = t('segment.compare.text');
   openDialog({ title, text, action: t('segment.show'), fields }, () => showCustomers({ segment: name }));
 }

@@ -1,6 +1,6 @@
 // Says what is known about imported orders: up to which day they reach, and how the files were read.
 import { session, href, isFiles, mayUpload } from './api.js';
-import { h, t, icon, card, table, day, dated, totalMoney } from './ui.js';
+import { h, t, icon, card, table, day, dated, totalMoney, plainTable, caution, paragraph } from './ui.js';
 
 /** @type {(kind?: string) => ?HTMLElement} The way to the upload, for those who may use it. */
 export const uploadLink = kind =>
@@ -18,7 +18,7 @@ export function knownOrdersNotice({ orders_known_until: time, orders_are_stale: 
     'div',
     { class: `strip known ${isStale ? 'warned' : ''}` },
     icon('file'),
-    h('p', {}, sentences.filter(Boolean).join(' ')),
+    h('p', {}, paragraph(...sentences)),
   );
 }
 
@@ -58,8 +58,8 @@ export function totalCard({ total, doubts, rivals }, choose) {
   return card(
     { title: t('reading.total', { total: totalMoney(total) }), kind: 'reading' },
     h('p', {}, t('reading.total.note')),
-    doubts.map(({ kind, column }) => h('p', { class: 'warning' }, icon('alert'), t(`doubt.${kind}`, { name: column }))),
-    rivals.length ? table(columns, rivals, { caption: t('reading.rival'), kind: 'plain' }) : null,
+    doubts.map(({ kind, column }) => caution(t(`doubt.${kind}`, { name: column }))),
+    rivals.length ? plainTable(t('reading.rival'), columns, rivals) : null,
   );
 }
 

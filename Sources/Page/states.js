@@ -1,6 +1,6 @@
 // What stands in a view's place when there are no figures, or none yet.
 import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
-import { h, t, small, icon, dated } from './ui.js';
+import { h, t, small, icon, dated, expander } from './ui.js';
 import { addressAdvice } from './refusals.js';
 import { uploadLink } from './source.js';
 
@@ -18,7 +18,7 @@ export const loading = () =>
       Array.from({ length: 12 }, () => bone('100%', 18)),
     ),
   );
-const notice = (kind, name, title, text, ...more) =>
+export const notice = (kind, name, title, text, ...more) =>
   h(
     'section',
     { class: `notice ${kind}` },
@@ -41,7 +41,7 @@ export function empty() {
     ];
   if (!mayUpload()) return notice('', 'wait', t('empty.title'), t('empty.text'), importing, connecting);
   const others = h('div', {}, h('p', {}, t('empty.text')), importing, connecting),
-    fold = h('details', { class: 'about' }, h('summary', {}, icon('right', 12), t('empty.others')), others);
+    fold = expander({ class: 'about' }, t('empty.others'), others);
   return notice('', 'upload', t('empty.title'), t('empty.upload'), uploadLink('primary'), fold);
 }
 // Signing in by name and password.

@@ -61,7 +61,7 @@ const TERM = /^(usual_gap|typical_gap|horizon|base_risk)$/,
 export const OPPOSITE = { '<': '>=', '<=': '>', '>': '<=', '>=': '<', '==': '!=', '!=': '==' };
 
 /** @type {(text: string) => string} Blanks out what parentheses and brackets enclose, in a rule with masked strings. */
-function outermost(text) {
+export function outermost(text) {
   let depth = 0;
   return text.replace(/[^]/g, letter => {
     if (')]'.includes(letter)) depth -= 1;

@@ -23,8 +23,11 @@ import {
   dated,
   heading,
   sections,
+  meter,
+  plainTable,
+  sum,
 } from './ui.js';
-import { asTable, flows, sum } from './charts.js';
+import { asTable, flows, barList } from './charts.js';
 import { begun } from './changes.js';
 import { pendingMoves } from './delays.js';
 import { mayManage } from './edits.js';
@@ -72,7 +75,7 @@ const share = (x, r, part) =>
     'span',
     { class: `share ${colour(x.ladder, r.rung)}` },
     pct(part),
-    h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${Math.max(0, part) * 100}%` } })),
+    meter(Math.max(0, part)),
   );
 
 // Each tier's customers of today, and the revenue of the period.
@@ -99,7 +102,7 @@ function rungs(x, days) {
     start = x.at_start ? dated(x.period.from) : day(x.as_of);
   return card(
     { title, note: t('tiers.note', { day: day(x.as_of), days, start }), kind: 'rungs' },
-    table(columns.filter(Boolean), rows, { caption: title, kind: 'plain' }),
+    plainTable(title, columns, rows),
     pendingMoves(now) ? h('p', { class: 'kept' }, pendingMoves(now)) : null,
   );
 }
@@ -148,54 +151,28 @@ function matrix({ recency, spend, cells }, ladder, now) {
     };
   const cell = (row, column) => {
     const c = cells.find(x => x.spend === row && x.recency === column);
-    if (!c?.customers) return h('td', {}, h('span', { class: 'cell' }, '0'));
+    if (!c?.customers) return h('span', { class: 'cell' }, '0');
     const words = [t('n.customers', { n: c.customers }), money(c.value), c.main_rung && rungName(ladder, c.main_rung)];
     return h(
-      'td',
-      {},
-      h(
-        'a',
-        {
-          class: 'cell',
-          href: behind(c),
-          title: words.filter(Boolean).join(' · '),
-          style: { '--heat': `${Math.round(Math.sqrt(Math.max(0, c.value) / most) * 50)}%` },
-        },
-        c.main_rung && mark(ladder, c.main_rung),
-        num(c.customers),
-      ),
+      'a',
+      {
+        class: 'cell',
+        href: behind(c),
+        title: words.filter(Boolean).join(' · '),
+        style: { '--heat': `${Math.round(Math.sqrt(Math.max(0, c.value) / most) * 50)}%` },
+      },
+      c.main_rung && mark(ladder, c.main_rung),
+      num(c.customers),
     );
   };
   const rows = spend.map((_, i) => spend.length - 1 - i);
+  const columns = [
+    { head: t('feature.spend_total'), cell: row => worth(spend[row]) },
+    ...recency.map((band, column) => ({ head: ago(band), cell: row => cell(row, column) })),
+  ];
   return card(
     { title: t('matrix'), note: t('matrix.note', { day: day(now) }) },
-    h(
-      'table',
-      { class: 'matrix' },
-      h('caption', { class: 'sr' }, t('matrix')),
-      h(
-        'thead',
-        {},
-        h(
-          'tr',
-          {},
-          h('td', {}),
-          recency.map(band => h('th', { scope: 'col' }, ago(band))),
-        ),
-      ),
-      h(
-        'tbody',
-        {},
-        rows.map(row =>
-          h(
-            'tr',
-            {},
-            h('th', { scope: 'row' }, worth(spend[row])),
-            recency.map((_, column) => cell(row, column)),
-          ),
-        ),
-      ),
-    ),
+    table(columns, rows, { caption: t('matrix'), kind: 'matrix' }),
   );
 }
 
@@ -204,27 +181,13 @@ function funnel({ funnel: every, as_of: now }) {
   const tier = bestName(),
     steps = every.filter(x => names.has_clicks || x.step !== 'seen'),
     all = steps[0].customers || 1;
-  return card(
-    { title: t('funnel'), note: t('funnel.note', { day: day(now) }) },
-    h(
-      'ol',
-      { class: 'stages' },
-      steps.map((x, i) =>
-        h(
-          'li',
-          {},
-          h('a', { class: 'cover', href: behind(x) }, t(`step.${x.step}`, { tier })),
-          h('b', {}, num(x.customers)),
-          h('span', { class: 'stage-change' }, i ? pct(x.customers / (steps[i - 1].customers || 1)) : ''),
-          h(
-            'span',
-            { class: 'bar', 'aria-hidden': 'true' },
-            h('i', { style: { width: `${(x.customers / all) * 100}%` } }),
-          ),
-        ),
-      ),
-    ),
-  );
+  const rows = steps.map((x, i) => ({
+    name: t(`step.${x.step}`, { tier }),
+    link: behind(x),
+    count: x.customers,
+    aside: i ? pct(x.customers / (steps[i - 1].customers || 1)) : '',
+  }));
+  return card({ title: t('funnel'), note: t('funnel.note', { day: day(now) }) }, barList(rows, all));
 }
 
 const rulesLink = x =>

@@ -1,5 +1,6 @@
 // Elements, words, numbers and times. Styles are set through the style object: the content security policy refuses style attributes.
 import { names, href, isDemo, isFiles, segments, session } from './api.js';
+import { ICONS } from './icons.js';
 
 const SVG = 'http://www.w3.org/2000/svg';
 function build(node, props, kids) {
@@ -186,14 +187,10 @@ function times(options, language = locale) {
 export const clock = x => times({ hour: '2-digit', minute: '2-digit', hourCycle: 'h23' }).format(new Date(x));
 // A date has its year unless that is the current one.
 const isOtherYear = year => year !== calendar(Date.now()).year;
-export const day = (x, year = isOtherYear(calendar(x).year)) =>
-  times({ year: year ? 'numeric' : undefined, month: zh() ? 'long' : 'short', day: 'numeric' }).format(new Date(x));
-export const month = x => times({ month: 'short' }).format(new Date(x));
+const dayFormat = year => ({ year: year ? 'numeric' : undefined, month: zh() ? 'long' : 'short', day: 'numeric' });
+export const day = (x, year = isOtherYear(calendar(x).year)) => times(dayFormat(year)).format(new Date(x));
 // A calendar day such as 2026-10-03 is the same one everywhere.
-export const dated = (text, year = isOtherYear(new Date(text).getUTCFullYear())) =>
-  times({ timeZone: 'UTC', year: year ? 'numeric' : undefined, month: zh() ? 'long' : 'short', day: 'numeric' }).format(
-    new Date(text),
-  );
+export const dated = (text, year = isOtherYear(new Date(text).getUTCFullYear())) => monthName(text, dayFormat(year));
 // Names a calendar month such as 2026-10.
 export const monthName = (text, options) => times({ timeZone: 'UTC', ...options }).format(new Date(text));
 // Whether data as of this time is of the reader's own day. Only then may the page say "today" or "3 days ago".
@@ -279,43 +276,6 @@ export const named = (row, tag) => [
   nameOf(row) && h('small', {}, h('bdi', {}, row.customer_id)),
 ];
 
-const ICONS = {
-  overview: 'M2.500 2.500h4.500v6h-4.500zM9 2.500h4.500v3H9zM9 7.500h4.500v6H9zM2.500 10.500h4.500v3h-4.500z',
-  tiers: 'M2 3.500h12M4 8h8M6 12.500h4',
-  revenue: 'M3 13.500V9M6.300 13.500V5.500M9.700 13.500v-6M13 13.500v-11',
-  portraits: 'M2 2.5h12v11H2zM8 8.5a1.9 1.9 0 1 0 0-3.8 1.9 1.9 0 0 0 0 3.8zM4.5 13.5c.4-3.6 6.6-3.6 7 0',
-  campaigns: 'M2 6h3l8-3.500v11L5 10H2zM5 6v4l1 3.500h2L7.200 11',
-  file: 'M3.500 1.800h5.500l3.500 3.500v8.900h-9zM9 1.800v3.500h3.500',
-  info: 'M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM8 7.500V11M8 5.100v.1',
-  rules: 'M2 5h5M11 5h3M2 11h2M8 11h6M9 3.200v3.600M6 9.200v3.600',
-  operations: 'M1.500 8.500h3l2-5 3 9.500 2-4.500h3',
-  more: 'M2.800 7.300h1.400v1.400h-1.400zM7.300 7.300h1.400v1.400h-1.400zM11.800 7.300h1.400v1.400h-1.400z',
-  copy: 'M5.500 5.500h8v8h-8zM10.500 5.500v-3h-8v8h3',
-  chance: 'M2 11.500 6 7.500l2.500 2.500 5-5.500M10 4.500h3.500V8',
-  'follow-up': 'M3.5 14V2.2M3.5 3h8.6l-2 3 2 3H3.5',
-  customers: 'M8 8a2.8 2.8 0 1 0 0-5.6A2.8 2.8 0 0 0 8 8zM2.6 14c.5-2.6 2.6-4 5.4-4s4.9 1.4 5.4 4',
-  filter: 'M2 3h12L9.500 8.500v4l-3 1.500V8.500z',
-  search: 'M7 12A5 5 0 1 0 7 2a5 5 0 0 0 0 10zM10.7 10.7 14 14',
-  down: 'M4 6l4 4 4-4',
-  close: 'M4 4l8 8M12 4l-8 8',
-  check: 'M3 8.5l3.2 3.2L13 4.8',
-  cross: 'M4.5 4.5l7 7M11.5 4.5l-7 7',
-  right: 'M6 4l4 4-4 4',
-  left: 'M10 4 6 8l4 4',
-  alert: 'M8 2 14.5 13.5h-13zM8 6.5v3.5M8 11.8v.1',
-  csv: 'M8 2.5v7M5 7l3 3 3-3M2.5 13.5h11',
-  upload: 'M8 10V3M5 5.5l3-3 3 3M2.5 10.5v3h11v-3',
-  out: 'M6.5 3.5h-3v9h9v-3M9 2.5h4.5V7M13.2 2.8 7.5 8.500',
-  sun:
-    'M8 11a3 3 0 1 0 0-6 3 3 0 0 0 0 6z' +
-    'M8 1.5v1M8 13.5v1M1.5 8h1M13.5 8h1M3.4 3.4l.7.7M11.9 11.9l.7.7M3.4 12.6l.7-.7M11.9 4.1l.7-.7',
-  moon: 'M13.5 9.5A6 6 0 1 1 6.5 2.5a5 5 0 0 0 7 7z',
-  wait: 'M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM8 4.800V8l2.200 1.500',
-  rise: 'M8 13V3.500M4 7.500l4-4 4 4',
-  fall: 'M8 3v9.500M4 8.500l4 4 4-4',
-  leave: 'M6.500 2.500h-3v11h3M10 5l3 3-3 3M13 8H6.500',
-  key: 'M5.500 10.500a3 3 0 1 0 0-6 3 3 0 0 0 0 6zM8.500 7.500h6v2.500M12 7.500v2',
-};
 export const icon = (name, size = 16) =>
   s(
     'svg',
@@ -371,7 +331,7 @@ export function about(...parts) {
   const kept = [...new Set(parts.flat(Infinity).filter(Boolean))];
   if (!kept.length) return null;
   const body = kept.map(part => (typeof part === 'string' ? h('p', {}, part) : part));
-  return h('details', { class: 'about' }, h('summary', {}, icon('right', 12), t('about')), h('div', {}, body));
+  return expander({ class: 'about' }, t('about'), h('div', {}, body));
 }
 
 // One of a few: links, so that each can be opened by itself. An option is [words, address, whether it is chosen].
@@ -383,8 +343,9 @@ export const choices = (label, options) =>
   );
 
 // Columns: { head, cell(row), num, class, sort }. `order(column)` is the address that sorts by it.
-export function table(columns, rows, { caption, sort = '', order, kind = 'rows' }) {
-  const isSorted = column => column.sort && sort.replace('-', '') === column.sort.replace('-', ''),
+export function table(given, rows, { caption, sort = '', order, kind = 'rows' }) {
+  const columns = given.filter(Boolean),
+    isSorted = column => column.sort && sort.replace('-', '') === column.sort.replace('-', ''),
     isRising = !sort.startsWith('-'),
     type = column => [column.num && 'num', column.class].filter(Boolean).join(' ');
   const arrow = isUp =>
@@ -493,3 +454,17 @@ export const copier = (text, label, kind = 'quiet square') =>
     kind === 'quiet square' ? null : label,
   );
 export const small = (...words) => h('p', { class: 'small' }, words);
+export const footnote = (...words) => h('p', { class: 'small footnote' }, words);
+export const caution = words => h('p', { class: 'warning' }, icon('alert'), words);
+export const warnedTag = (...words) => h('span', { class: 'tag warned' }, words);
+// Tells controls with equal labels apart for a screen reader.
+export const whose = x => h('span', { class: 'sr' }, t('aside', { x }));
+export const fact = (name, value, note) =>
+  h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note)));
+export const meter = share =>
+  h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${share * 100}%` } }));
+export const expander = (props, title, ...body) => h('details', props, h('summary', {}, icon('right', 12), title), body);
+export const plainTable = (caption, columns, rows) => table(columns, rows, { caption, kind: 'plain' });
+export const paragraph = (...sentences) => sentences.filter(Boolean).join(zh() ? '' : ' ');
+export const orDash = (x, format) => (x === null || x === undefined ? '–' : format(x));
+export const sum = (rows, key) => rows.reduce((all, row) => all + (row[key] ?? 0), 0);

@@ -1,6 +1,6 @@
 // The figures of one campaign: its groups, each arm's uplift with its range, and the breakdown by tier.
 import { names } from './api.js';
-import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName, playbookName } from './ui.js';
+import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName, playbookName, expander, meter, footnote, whose, plainTable, orDash } from './ui.js';
 import { scrolling } from './charts.js';
 
 /**
@@ -20,9 +20,6 @@ const VERDICT_ICONS = {
 
 /** @type {(judged: Campaign | Arm) => ?string} The outlook replaces "too early" if waiting will not help. */
 export const verdictOf = ({ verdict, outlook }) => outlook ?? verdict;
-
-/** @type {(value: *, format: (value: *) => string) => string} */
-const orDash = (value, format) => (value === null ? '–' : format(value));
 
 /** @type {(format: (value: number) => string) => (value: number | string) => string} */
 const signed = format => value => (+value > 0 ? '+' : +value < 0 ? '−' : '') + format(Math.abs(value));
@@ -45,13 +42,7 @@ export const verdictTag = verdict =>
 export const armName = name => (name === 'holdout' || name === 'action' ? t(`group.${name}`) : ownName(name));
 
 /** @type {(title: string, owner: string, ...content: *) => HTMLElement} `owner` tells equal titles apart. */
-export const fold = (title, owner, ...content) =>
-  h(
-    'details',
-    { class: 'as-table' },
-    h('summary', {}, icon('right', 12), title, h('span', { class: 'sr' }, t('aside', { x: owner }))),
-    content,
-  );
+export const fold = (title, owner, ...content) => expander({ class: 'as-table' }, [title, whose(owner)], content);
 
 /** @type {(arm: Arm, measure: string) => *} The value, and the range that chance allows. */
 function estimate(arm, measure) {
@@ -62,7 +53,7 @@ function estimate(arm, measure) {
 }
 
 /** @type {(x: number) => Array} */
-const shareBar = x => [h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${x * 100}%` } })), pct(x, 1)];
+const shareBar = x => [meter(x), pct(x, 1)];
 
 /** @type {(arm: Arm, campaign: Campaign) => *} A profit that may be chance is not shown as a number. */
 function result(arm, campaign) {
@@ -89,7 +80,7 @@ export function groupsTable(campaign) {
     measured && comparison === 'holdout' && column('profit', group => (group === baseline ? '' : result(group, campaign))),
   ];
   const caption = t('group.caption', { name: playbookName(name) });
-  return table(columns.filter(Boolean), [baseline, ...arms].filter(Boolean), { caption, kind: 'plain brief' });
+  return table(columns, [baseline, ...arms].filter(Boolean), { caption, kind: 'plain brief' });
 }
 
 /** @type {(campaign: Campaign) => HTMLElement} A column for each group. Without a holdout, it has no profit or range. */
@@ -108,10 +99,10 @@ export function figuresTable(campaign) {
           arms.some(hasROI) && ofArms('uplift.roi', arm => (hasROI(arm) ? signed(x => `${num(x * 100)}%`)(arm.roi) : '–')),
         ]
       : ['conversion_uplift', 'revenue_uplift'].map(key =>
-          ofArms(`difference.${key}`, arm => orDash(arm[key]?.value ?? null, MEASURES[key])),
+          ofArms(`difference.${key}`, arm => orDash(arm[key]?.value, MEASURES[key])),
         );
   const rows = [
-    ...counts.map(key => ofArms(`group.${key}`, arm => orDash(arm[key] ?? null, num))),
+    ...counts.map(key => ofArms(`group.${key}`, arm => orDash(arm[key], num))),
     [t('group.measured'), group => (isBefore(campaign, group) ? num(group.measured) : t('of', { a: group.measured, b: group.entered }))],
     [t('group.revenue'), group => orDash(group.revenue_per_customer, fineMoney)],
     ...(campaign.measured ? effects : []),
@@ -133,7 +124,7 @@ export function tierBreakdown({ by_rung: rungs }, owner) {
     rows = rungs
       .toSorted((a, b) => rank(a) - rank(b))
       .flatMap(each => each.arms.map(arm => ({ ...arm, rung: each.rung, baseline: each.baseline }))),
-    share = group => orDash(group?.conversion ?? null, x => pct(x, 1));
+    share = group => orDash(group?.conversion, x => pct(x, 1));
   const columns = [
     { head: t('breakdown.tier'), cell: row => (row.rung === null ? t('unknown') : rung(ladder, row.rung)) },
     { head: t('group.name'), cell: row => h('bdi', {}, armName(row.name)) },
@@ -146,7 +137,7 @@ export function tierBreakdown({ by_rung: rungs }, owner) {
   return fold(
     caption,
     owner,
-    scrolling(caption, table(columns, rows, { caption, kind: 'plain' })),
-    h('p', { class: 'small footnote' }, t('breakdown.note')),
+    scrolling(caption, plainTable(caption, columns, rows)),
+    footnote(t('breakdown.note')),
   );
 }

@@ -1,12 +1,12 @@
 // Shows what the rows of an upload were taken to mean, and lets the manager correct or confirm it (docs/meaning.md).
-import { h, t, icon, card, table, totalMoney } from './ui.js';
+import { h, t, card, totalMoney, expander, plainTable } from './ui.js';
 import { dropDown } from './selection.js';
 import { tableName } from './source.js';
 import { formAnswers, questionField } from './upload-questions.js';
 
 /** @type {(words: string, ...parts: *) => HTMLElement} */
 export const folded = (words, ...parts) =>
-  h('details', { class: 'about' }, h('summary', {}, icon('right', 12), words), h('div', {}, parts));
+  expander({ class: 'about' }, words, h('div', {}, parts));
 
 /** @type {(label: string, option: string, present: string, answers: Object<string, string[]>) => HTMLElement} */
 function correction(label, option, present, answers) {
@@ -23,7 +23,7 @@ function valuesTable({ name, values }) {
     { head: t('rival.total'), num: true, cell: each => totalMoney(each.total) },
     { head: t('reading.role'), cell: each => correction(`${name}: ${label(each)}`, 'meaning', each.meaning, each.answers) },
   ];
-  return table(columns, values, { caption: name, kind: 'plain' });
+  return plainTable(name, columns, values);
 }
 
 /** @type {(meaning: Object, reading: {tables: Object[]}) => HTMLElement} */
@@ -41,7 +41,7 @@ function unreadTable({ table: label, amount, unread }, { tables }) {
     { head: t('rival.total'), num: true, cell: ({ sum }) => Number(sum).toLocaleString(document.documentElement.lang) },
     { head: t('reading.role'), cell: use },
   ];
-  return table(columns, unread, { caption: t('rows.unread'), kind: 'plain' });
+  return plainTable(t('rows.unread'), columns, unread);
 }
 
 /** @type {(answers: string[], read: (answers: string[]) => void) => ?HTMLElement} For what no drop-down can reverse. */

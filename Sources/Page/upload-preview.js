@@ -1,5 +1,5 @@
 // What an upload's files contain and what they would change, shown before the manager confirms.
-import { h, t, icon, card, table, clock, day, dated, exactMoney, totalMoney, num, DAY } from './ui.js';
+import { h, t, icon, card, clock, day, dated, exactMoney, totalMoney, num, DAY, fact, plainTable } from './ui.js';
 import { cellCards, totalCard } from './source.js';
 import { folded } from './upload-meaning.js';
 import { downloadButton, reportButton } from './upload-problems.js';
@@ -21,12 +21,12 @@ function changedOrders({ orders, examples }) {
     })),
   ];
   const caption = t('contents.examples', { a: examples.length, n: orders });
-  return examples.length ? [orders > examples.length && h('h3', {}, caption), table(columns, examples, { caption, kind: 'plain' })] : null;
+  return examples.length ? [orders > examples.length && h('h3', {}, caption), plainTable(caption, columns, examples)] : null;
 }
 
 /** @type {(comparison: {new: Part, changed: Part, known: Part, is_announced: boolean}) => HTMLElement} */
 function comparisonCard(comparison) {
-  const part = name => h('div', { class: 'fact' }, h('dt', {}, t(`contents.${name}`)), h('dd', {}, num(comparison[name].orders)));
+  const part = name => fact(t(`contents.${name}`), num(comparison[name].orders));
   const hasNews = comparison.new.orders + comparison.changed.orders > 0,
     effect = !hasNews ? 'contents.nothing' : comparison.is_announced ? 'contents.announced' : 'contents.silent';
   return card(
@@ -59,7 +59,7 @@ function missingCard(missing, titleKey, answers, read) {
   return card(
     { title, kind: 'reading missing-orders' },
     h('p', { class: 'warning' }, t(isCancelled ? 'contents.missing.cancelled' : 'contents.missing.note')),
-    table(columns, examples, { caption: title, kind: 'plain' }),
+    plainTable(title, columns, examples),
     h('button', { class: 'button', onclick }, t(isCancelled ? 'contents.missing.keep' : 'contents.missing.cancel', { n })),
   );
 }

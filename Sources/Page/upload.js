@@ -1,6 +1,6 @@
 // The view in which a manager uploads exports. The server keeps the open upload, so a reload continues where it was.
 import { ask, href, mayUpload, renew, Refusal } from './api.js';
-import { h, t, small, icon, card, clock, day, num } from './ui.js';
+import { h, t, small, icon, card, clock, day, num, sum, warnedTag } from './ui.js';
 import { authorName, explained } from './refusals.js';
 import { confirmationForm } from './upload-meaning.js';
 import { problemBox } from './upload-problems.js';
@@ -123,7 +123,7 @@ function dropZone(limits) {
 
 /** @type {(upload: Upload) => HTMLElement} */
 function progressCard({ state, files, progress }) {
-  const total = key => files.reduce((sum, file) => sum + file[key], 0),
+  const total = key => sum(files, key),
     [done, all] = state === 'receiving' ? [total('received'), total('size')] : [progress?.rows, progress?.total],
     stage = state === 'receiving' ? state : (progress?.stage ?? state),
     words = t(`upload.stage.${stage}`),
@@ -151,8 +151,8 @@ function latestCard(entries) {
       h(
         'div',
         { class: 'tags' },
-        isDoubted && h('span', { class: 'tag warned' }, t('upload.doubted')),
-        state === 'sent' ? t('upload.counts', counts) : h('span', { class: 'tag warned' }, t(`upload.entry.${state}`)),
+        isDoubted && warnedTag(t('upload.doubted')),
+        state === 'sent' ? t('upload.counts', counts) : warnedTag(t(`upload.entry.${state}`)),
       ),
     );
   return entries.length ? card({ title: t('upload.latest') }, h('ol', { class: 'lines' }, entries.map(line))) : null;

@@ -95,6 +95,9 @@ static const rfmd_asset assets[] = {
     {"Page/keys.js", (const unsigned char[]){
 #embed "../../Page/keys.js"
     , 0}},
+    {"Page/icons.js", (const unsigned char[]){
+#embed "../../Page/icons.js"
+    , 0}},
     {"Page/labels.js", (const unsigned char[]){
 #embed "../../Page/labels.js"
     , 0}},
