@@ -160,7 +160,7 @@ function campaignCard(content, { rules_version: version, quiet_until: quietUntil
     correction = wasStopped && mayManage() && h('a', { class: 'button', href: formLink({ correct: id }) }, label),
     { notice, urgent, others } = playbookControls(edits, id);
   const since = status === 'running' && current.first_entry_at,
-    dates = since ? t('campaign.since', { day: day(since) }) : current && entryDates(current),
+    dates = since ? t('since', { day: day(since) }) : current && entryDates(current),
     state = h('span', { class: `status ${status ?? ''}` }, t(status ? `campaign.status.${status}` : `kind.${kind}`)),
     verdict = entered > 0 && (verdictTag(verdictOf(current)) ?? h('span', { class: 'tag' }, t('difference.tag')));
   const phase = campaign => {
@@ -221,9 +221,9 @@ export function playbooksCard({ playbooks = [], playbooks_ahead: ahead = [], pla
   );
   if (!present.length && !future.length) return null;
   return card(
-    { title: t('trial.title'), kind: 'playbooks' },
+    { title: t('nav.campaigns'), kind: 'playbooks' },
     present.length > 0 && h('ol', { class: 'next' }, present),
-    future.length > 0 && [h('h3', {}, t('trial.next')), h('ol', { class: 'next' }, future)],
+    future.length > 0 && [h('h3', {}, t('next.note')), h('ol', { class: 'next' }, future)],
   );
 }
 

@@ -244,7 +244,7 @@ export function flows(ladder, moves, isRanked, label) {
     count = (key, name) => known.reduce((sum, m) => sum + (m[key] === name ? m.customers : 0), 0),
     room = 36,
     height = Math.max(lefts.length, rights.length) * room + 190,
-    called = name => (name === null ? t('newcomers') : rungName(ladder, name));
+    called = name => (name === null ? t('revenue.new') : rungName(ladder, name));
   return plot(height, label, width => {
     const side = Math.min(width * 0.28, Math.max(...[...lefts, ...rights].map(name => wide(called(name)))) + 10),
       [left, right] = [side + 7, width - side - 7],

@@ -36,16 +36,9 @@ export const beginsWithData = (reconstruction, first) =>
   Date.parse(first.day) - Date.parse(reconstruction?.from) <= 7 * DAY &&
   !reconstruction.estimates.some(({ reason }) => reason === 'rolled_up_orders');
 
-/** @type {(origins: Origin[]) => ?HTMLElement} Explains each of these origins in one sentence. */
-function originKey(origins) {
-  const used = ['reconstructed', 'estimated'].filter(origin => origins.includes(origin)),
-    sentence = origin => [h('b', {}, t(`origin.${origin}`)), t('colon'), t(`origin.${origin}.note`), ' '];
-  return used.length ? footnote(used.map(sentence)) : null;
-}
-
-/** @type {(reconstruction: ?Reconstruction, origins: Origin[]) => ?HTMLElement} The same, with dates and reasons. */
+/** @type {(reconstruction: ?Reconstruction, origins: Origin[]) => ?HTMLElement} Explains these origins. */
 export function originDetails(reconstruction, origins) {
-  if (!reconstruction?.until || !origins.some(Boolean)) return originKey(origins);
+  if (!reconstruction?.until || !origins.some(Boolean)) return null;
   const reasons = origins.includes('estimated') ? reconstruction.estimates : [];
   return footnote(
     t('origin.days', { a: dated(reconstruction.from), b: dated(reconstruction.until) }),

@@ -233,7 +233,7 @@ function reportButton(months) {
       selectField('month', t('period.month'), months.toReversed().map(option), months.findLast(m => m.complete)?.month),
       selectField('lang', t('monthly.language'), languages, zh() ? 'zh' : 'en'),
     ];
-    openDialog({ title: t('monthly.title'), text: t('monthly.text'), action: t('monthly.download'), fields }, values =>
+    openDialog({ title: t('monthly.open'), text: t('monthly.text'), action: t('monthly.download'), fields }, values =>
       download(url('report', { ...values, where: scope(address().q), filter_name: scopeName(address().q) })),
     );
   };

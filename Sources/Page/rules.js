@@ -249,7 +249,7 @@ function effects(x) {
     h(
       'li',
       { class: 'happening' },
-      m.from === null ? t('newcomers') : rung(m.ladder, m.from),
+      m.from === null ? t('revenue.new') : rung(m.ladder, m.from),
       icon('right', 12),
       rung(m.ladder, m.to),
       h('b', {}, h(m.where ? 'a' : 'span', { class: m.where && 'text', href: behind(m) }, t('n.customers', { n: m.customers }))),

@@ -111,7 +111,7 @@ function moves(x, days) {
   const title = t('flows');
   if (!x.flows?.length) return null;
   const rows = [...x.flows].sort((a, b) => b.customers - a.customers),
-    end = name => (name === null ? t('newcomers') : rung(x.ladder, name));
+    end = name => (name === null ? t('revenue.new') : rung(x.ladder, name));
   const all = sum(rows, 'customers'),
     link = movers(x);
   return card(

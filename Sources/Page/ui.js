@@ -222,13 +222,13 @@ export function ago(n, now) {
 
 // Each colour of a rung has its own shape, so no meaning hangs on colour alone.
 const SHAPES = {
-  'rank-1': 'M7 .3 9 4.800l4.800.5-3.600 3.200 1 4.800L7 10.900l-4.200 2.400 1-4.800L.2 5.300 5 4.800z',
-  'rank-2': 'M7 .8 13.200 7 7 13.200.8 7z',
-  'rank-3': 'M2.300 2.300h9.400v9.400H2.300z',
-  'rank-4': 'M7 1.500 13 12H1z',
+  'rank-1': 'M7 .3 9 4.8l4.8.5-3.6 3.2 1 4.8L7 10.9l-4.2 2.4 1-4.8L.2 5.3 5 4.8z',
+  'rank-2': 'M7 .8 13.2 7 7 13.2.8 7z',
+  'rank-3': 'M2.3 2.3h9.4v9.4H2.3z',
+  'rank-4': 'M7 1.5 13 12H1z',
   'rank-5': 'M7 2a5 5 0 1 0 0 10A5 5 0 0 0 7 2z',
-  'rank-6': 'M5 1.500h4V5h3.500v4H9v3.500H5V9H1.500V5H5z',
-  'rank-7': 'M1 2h12L7 12.500z',
+  'rank-6': 'M5 1.5h4V5h3.5v4H9v3.5H5V9H1.5V5H5z',
+  'rank-7': 'M1 2h12L7 12.5z',
   'rank-last': 'M7 1.5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11zM7 3.7a3.3 3.3 0 1 1 0 6.6 3.3 3.3 0 0 1 0-6.6z',
 };
 export function mark(ladder, name) {
@@ -352,7 +352,7 @@ export function table(given, rows, { caption, sort = '', order, kind = 'rows' })
     s(
       'svg',
       { viewBox: '0 0 8 8', width: 8, height: 8, 'aria-hidden': 'true' },
-      s('path', { class: 'fill', d: isUp ? 'M4 1 7.500 6.500H.5z' : 'M4 7 .5 1.500h7z' }),
+      s('path', { class: 'fill', d: isUp ? 'M4 1 7.5 6.5H.5z' : 'M4 7 .5 1.5h7z' }),
     );
   // Roles are said, since a phone shows no table.
   const head = column => {

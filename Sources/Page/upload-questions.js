@@ -41,7 +41,7 @@ function choiceLabel({ name, example, answers }) {
   const [[option, value], ...others] = answers.map(parsed),
     words = CONSENT_OPTIONS.includes(option) ? t(`answer.${option}`) : valueName(option, name);
   if (words) return [words];
-  if (option === 'sales' && name === 'yes') return [t('question.yes')];
+  if (option === 'sales' && name === 'yes') return [t('yes')];
   const [, quantity] = others.find(([other]) => other === 'quantity') ?? [],
     formula = option === 'amount' && quantity && quantity !== 'none' ? `${value} × ${quantity}` : name;
   return [h('bdi', {}, formula), example && h('small', {}, t('question.example', { example }))];
