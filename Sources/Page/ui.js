@@ -34,6 +34,8 @@ function words(key, values) {
     return key;
   }
   if (typeof text === 'object') text = text[new Intl.PluralRules(locale).select(values?.n ?? 0)] ?? text.other;
+  // {n.days} stands for that entry, so that a sentence is not repeated for the singular.
+  text = text.replace(/\{(n\.\w+)\}/g, (_, counted) => words(counted, values));
   // A number stays with its measure word.
   return zh() ? text.replace(/([\d%}]) (?=[\u3400-\u9fff])|([\u3400-\u9fff]) (?=[\d{])/g, '$1$2\u00a0') : text;
 }
