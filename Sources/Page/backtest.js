@@ -1,6 +1,6 @@
 // Shows how the churn model, the warnings and the ladders would have done on the shop's own past.
 import { ask, Refusal } from './api.js';
-import { h, t, small, num, pct, money, dated, rung, ordered, ladderName, warningName, plainTable, caution } from './ui.js';
+import { h, t, small, num, pct, money, dated, rung, ordered, ladderName, warningName, DAY, plainTable, caution } from './ui.js';
 import { foldedCard } from './fit.js';
 
 const share = x => (x === null ? '–' : pct(x));
@@ -74,7 +74,8 @@ function separation(ladder) {
     { head: t('nav.customers'), num: true, cell: row => share(row.customer_share) },
     { head: t('backtest.revenue'), num: true, cell: row => share(row.revenue_share) },
   ];
-  const title = t('backtest.separation', { name: ladderName(ladder.name), x: share(ladder.separation) });
+  const name = ladderName(ladder.name),
+    title = ladder.separation === null ? name : t('backtest.separation', { name, x: pct(ladder.separation) });
   const order = ordered(ladder.name),
     rows = ladder.rungs.toSorted((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
   return [h('h3', {}, title, estimate(ladder)), plainTable(title, columns, rows)];
@@ -94,8 +95,7 @@ function report(x) {
     x.expected_loss === null ? null : small(t('backtest.loss', { a: money(x.expected_loss), b: money(x.actual_loss) })),
     x.calibration.length ? calibration(x) : null,
     x.ladders.map(separation),
-    x.ladders.length ? small(t('backtest.separation.note')) : null,
-    [...gaps].map(gap => small(t(`estimated.${gap}`))),
+    [...gaps].map(gap => small(t(`origin.${gap}`, { day: dated(Date.parse(x.cut) + x.horizon * DAY) }))),
   ];
 }
 

@@ -218,7 +218,7 @@ export default {
       about(
         t('follow.rules'),
         t(x.fit.no_model ? 'sorted.yearly_spend' : 'sorted.priority') + t('full.stop'),
-        noModel(x.fit) ?? t('follow.risk', { n: x.fit.horizon }),
+        noModel(x.fit) ?? t('follow.risk'),
         left?.customers && t('follow.no.consent', { n: left.customers, x: money(left.yearly_spend) }),
       ),
     );

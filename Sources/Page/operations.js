@@ -259,7 +259,7 @@ function orphan({ name, messages, actions, first_expires_at: expiry, moves_to: s
 
 const destinations = ({ problem, destinations: all, orphaned = [] }) =>
   card(
-    { title: t('destinations'), note: t('destinations.note') },
+    { title: t('destinations') },
     problem ? h('p', { class: 'quiet-text' }, t('trouble.sender')) : [...orphaned.map(orphan), ...all.map(destination)],
   );
 
@@ -279,7 +279,7 @@ function sources(inputs) {
 
 const shards = x =>
   card(
-    { title: t('shards'), note: t('shards.note') },
+    { title: t('shards') },
     scrolling(
       t('shards'),
       table(
@@ -307,7 +307,7 @@ function outputs(x) {
     { head: t('last.day'), num: true, cell: o => num(o.last_24h) },
     { head: t('last.time'), num: true, cell: o => orDash(o.last, at => moment(at, x.as_of)) },
   ];
-  return card({ title: t('outputs'), note: t('outputs.note') }, plainTable(t('outputs'), columns, x.outputs));
+  return card({ title: t('outputs') }, plainTable(t('outputs'), columns, x.outputs));
 }
 
 export default {
@@ -343,7 +343,7 @@ export default {
         h(
           'p',
           { class: 'lead' },
-          isGrave ? t('do.first') : delay < 1 ? t('well.now') : t('well.note', { x: span(delay) }),
+          !isGrave && (delay < 1 ? t('well.now') : t('well.note', { x: span(delay) })),
           x.daemon?.backup_age_seconds === null && !isGrave && !isDemo() && [' ', t('backup.none')],
         ),
       ),

@@ -108,7 +108,7 @@ function indicesCard(indices) {
     );
   };
   return card(
-    { title: t('indices'), note: t('indices.note'), kind: 'indices' },
+    { title: t('indices'), kind: 'indices' },
     h('ul', { class: 'stages' }, ['spending_power', 'activity', 'loyalty'].map(row)),
   );
 }

@@ -230,11 +230,8 @@ function byTimeCard({ by_time: cells, days }, links) {
 
 /** @type {(response: Object) => ?Array} Says how to get the parts that the configuration does not declare. */
 function missingParts(response) {
-  const missing = ['attributes', 'dimensions', 'tags'].filter(kind => !response[kind].length);
-  if (!missing.length) return null;
+  if (['attributes', 'dimensions', 'tags'].every(kind => response[kind].length)) return null;
   return [
-    h('b', {}, t('portraits.more')),
-    missing.map(kind => t(`missing.${kind}`)),
     t('portraits.more.how'),
     isDeclared() ? null : h('pre', { lang: 'en', tabindex: 0 }, EXAMPLE),
   ];
@@ -254,7 +251,6 @@ function disclosure(response) {
     untimed = sum(cells, 'untimed_orders');
   return about(
     t('revenue.no.guests'),
-    dimensions.some(countsOrders) && t('sales.orders.why'),
     comparison && dimensions.map(one => !isCompared(one) && t('sales.incomplete', { what: fieldName(one.name) })),
     untimed && t('portraits.untimed', { n: untimed }),
     t('portraits.keys'),

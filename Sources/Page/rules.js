@@ -369,7 +369,7 @@ export default {
     if (main) add([{ ladder: main.name }], card({ title: ladderName(main.name) }, rungs(main)));
     const warningList = list(warnings, w => h('span', { class: w.severity }, warningName(w.warning)));
     if (warnings.length)
-      rest.push(isEditing && main ? folded(t('warnings'), warnings, warningList) : card({ title: t('warnings'), note: t('warnings.note') }, warningList));
+      rest.push(isEditing && main ? folded(t('warnings'), warnings, warningList) : card({ title: t('warnings') }, warningList));
     if (tags.length) add(tags, folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'));
     for (const l of more) {
       const own = rules.filter(r => r.ladder === l.name),

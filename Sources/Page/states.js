@@ -111,7 +111,7 @@ export function refused(error, again) {
           ? t('recovering.of', { a: restored, n: all })
           : t('recovering.some', { n: restored }),
       h('progress', { max: all || null, value: all ? restored : null, 'aria-label': t('recovering.title') }),
-      small(error.problem.detail ?? t('recovering.note')),
+      error.problem.detail && small(error.problem.detail),
     );
   const retry = h('button', { type: 'button', class: 'primary', onclick: again }, t('retry')),
     first = error.problem?.moves_since;
