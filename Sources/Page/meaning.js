@@ -133,7 +133,8 @@ export function meaning(rule, field, { isSentence = false, isInForce = false, is
     },
     filter: (from, to) => h('span', { class: 'part group' }, told(parse(rule, [from, to]), true)),
   };
-  function comparison([from, to], isFilter, isFirst) {
+  // `limitKey` words an outweighed bound as a limit on the one that decides.
+  function comparison([from, to], isFilter, isFirst, limitKey) {
     const filtered = anyOrder(rule, from, to, tools) ?? shareOfOrders(rule, from, to, tools);
     // The sentence ends with its filter, so parentheses separate it from the conditions that follow.
     if (filtered) return /^\s*(&&|\|\|)/.test(rule.slice(to)) ? [spoken('('), filtered, spoken(')')] : filtered;
@@ -152,8 +153,10 @@ export function meaning(rule, field, { isSentence = false, isInForce = false, is
     if (late) return [cased(late[0]), late[1]];
     const plain = (isSentence || text === 'orders_total == 1') && sentence(text);
     if (plain) return cased(plain);
-    const silence = editableHorizon(text, daysField);
+    const silence = editableHorizon(text, daysField, limitKey);
     if (silence) return [cased(silence[0]), silence.slice(1)];
+    if (limitKey)
+      return rich(limitKey, { x: first === undefined ? t('term.horizon') : field(first, t('unit.days', { n: +right })) });
     const ranked = editableStanding(text, isFromTop => {
       const [i, shown] = [rights.at(-1), isFromTop ? complement : String];
       return field(i, '', { value: shown(all[i].value), numbers: x => [shown(x)] });
@@ -218,10 +221,8 @@ export function meaning(rule, field, { isSentence = false, isInForce = false, is
         before = isFilter ? t(`clause.${joint}`) : [hasCommas && isSentence ? t('pause') : space, h('b', { class: 'joint' }, t(joint)), space];
       const grouped = () => (hasCommas ? [casedAt(isFirst && !i, t('either')), words] : framed(words));
       // An outweighed bound keeps its field, beside the bound that the sentence shows.
-      const outweighed = !isSentence && kid.outweighed?.length > 0 && [
-        kid.outweighed.map(other => [before, told(other, isFilter)]),
-        t('aside', { x: t(kid.isLongest ? 'say.longest' : 'say.shortest') }),
-      ];
+      const limitKey = kid.isLongest ? 'say.longest' : 'say.shortest',
+        outweighed = !isSentence && kid.outweighed?.map(other => comparison(other.span, isFilter, false, limitKey));
       return h('span', { class: `part ${joint}` }, i ? before : null, isGroup ? grouped() : words, outweighed);
     });
   }

@@ -94,15 +94,15 @@ export function editableStanding(text, field) {
 /**
  * Words `recency < 2 * horizon` around a field for the days that it comes to today. It returns null for any other
  * comparison. `field` gets those days, and a function from days to the factor.
- * @type {(text: string, field: (days: string, factorOf: (days: string) => string) => *) => ?Array}
+ * @type {(text: string, field: (days: string, factorOf: (days: string) => string) => *, key?: string) => ?Array}
  */
-export function editableHorizon(text, field) {
+export function editableHorizon(text, field, key) {
   const { sign, days } = (bare(text).endsWith('*horizon') && recencyBound(text)) || {};
   if (!sign) return null;
   // The factor is rounded against the rounding of `recencyBound`, so that it gives the typed days again.
   const round = sign === '>=' || sign === '<' ? Math.floor : Math.ceil,
     x = field(String(days), entered => String(round((entered * 1e4) / fittedValue('horizon')) / 1e4)),
-    words = rich(`say.silence.${sign[0]}`, { x: rich(`bound.${sign}`, { x }) });
+    words = key ? rich(key, { x }) : rich(`say.silence.${sign[0]}`, { x: rich(`bound.${sign}`, { x }) });
   return [...words.flat().filter(part => part !== ''), t('aside', { x: t('say.adjusted') })];
 }
 
