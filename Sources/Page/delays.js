@@ -1,6 +1,6 @@
 // Words for what decides a tier besides its own rule: earlier rules, the margin, the hold and the grace period.
 import { masked } from './api.js';
-import { t, day, ladderName, pct, rungName, DAY, paragraph } from './ui.js';
+import { t, day, ladderName, ordered, pct, rungName, DAY, paragraph } from './ui.js';
 
 /**
  * @typedef {{grace: number, hold: number, margin: string}} Settings A ladder's. The durations are in ms.
@@ -76,3 +76,7 @@ export const waitingMoves = moves => waiting('moves.waiting', moves.map(m => [m.
 
 /** @type {typeof waitingMoves} It counts downgrades, since the page cannot tell which of them a destination gets. */
 export const waitingUpdates = moves => waiting('moves.updates', moves.map(m => [m.customers, m.effective_at]));
+
+/** @type {(name: string) => string} Introduces a ladder beside the main one. */
+export const otherLadder = name =>
+  t('ladder.other.note', { name: ladderName(name), x: ordered(name).map(rung => rungName(name, rung)).join(t('comma')) });

@@ -19,6 +19,7 @@ import {
   footnote,
   whose,
   plainTable,
+  sections,
 } from './ui.js';
 import { asTable, explain, plot, round, scrolling, text, wide, gridLines } from './charts.js';
 import { download, openDialog, selectField } from './dialog.js';
@@ -252,6 +253,7 @@ export default {
   render(response) {
     const { months, cohorts } = response;
     if (!hasRevenue(response)) return heading(t('revenue.none'), t('revenue.none.note'));
-    return h('div', { class: 'stack' }, headline(response), monthsCard(months), cohortsCard(cohorts), disclosure(cohorts));
+    const more = sections({ cohorts: [cohortsCard(cohorts)] });
+    return h('div', { class: 'stack' }, headline(response), monthsCard(months), more, disclosure(cohorts));
   },
 };

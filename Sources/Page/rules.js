@@ -29,7 +29,7 @@ import {
 import { fault, inWords, meaning, numbers } from './meaning.js';
 import { fitNotes, foldedCard } from './fit.js';
 import { backtestCard } from './backtest.js';
-import { delays, evaluation, keptCount, keptSentence, precedence, waitingMoves } from './delays.js';
+import { delays, evaluation, keptCount, keptSentence, precedence, waitingMoves, otherLadder } from './delays.js';
 import { loadEdits, mayManage, moveList } from './edits.js';
 import { addressAdvice, explained } from './refusals.js';
 import { newTierButton } from './new-tier.js';
@@ -210,6 +210,7 @@ function effects(x) {
   if (!p || p.refused !== undefined) return '';
   // A draft can move nobody just because the margin keeps everybody, and the preview must then say so.
   const ladders = x.ladders.filter(l => [...p.moves, ...draftOf(x, address().q)].some(each => each.ladder === l.name));
+  const isInOpen = l => l === x.ladders[0] || draftOf(x, address().q).some(rule => rule.ladder === l.name);
   const sizes = ladder => {
     const moves = p.moves.filter(m => m.ladder === ladder.name),
       revenue = sum(ladder.rungs, 'yearly_spend');
@@ -258,7 +259,7 @@ function effects(x) {
     { title: t('preview'), kind: 'draft' },
     p.fit?.private && !x.edits ? caution(t('preview.refit')) : null,
     p.incomplete_customers ? caution(t('incomplete.text', { n: p.incomplete_customers })) : null,
-    ladders.map(sizes),
+    ladders.map(l => (isInOpen(l) ? sizes(l) : expander({}, [t('nav.more'), t('colon'), ladderName(l.name)], sizes(l)))),
     moveList(p, move),
     !x.edits && small(t('preview.how')),
     about(
@@ -373,7 +374,7 @@ export default {
     if (tags.length) add(tags, folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'));
     for (const l of more) {
       const own = rules.filter(r => r.ladder === l.name),
-        body = [rungs(l), newTierButton(x.edits, l.name), ruleButton(x.edits, { ladder: l.name })];
+        body = [small(otherLadder(l.name)), rungs(l), newTierButton(x.edits, l.name), ruleButton(x.edits, { ladder: l.name })];
       add(own, folded(ladderName(l.name), own, body));
     }
     const lead = rules.length ? x.edits && !isEditing && undoLastButton(x.edits) : t('rules.none.note'),

@@ -26,10 +26,11 @@ import {
   meter,
   plainTable,
   sum,
+  paragraph,
 } from './ui.js';
 import { asTable, flows, barList } from './charts.js';
 import { begun } from './changes.js';
-import { pendingMoves } from './delays.js';
+import { pendingMoves, otherLadder } from './delays.js';
 import { mayManage } from './edits.js';
 import { period, periodName, periodControl, periodDates } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
@@ -209,17 +210,24 @@ export default {
         ladderName(l.name),
         href('tiers', { ...q, ladder: i ? l.name : null }),
         l.name === x.ladder,
-      ]);
+      ]),
+      [main, ...others] = names.ladders.map(l => l.name),
+      isMain = x.ladder === main,
+      kinds = choices(t('ladders'), ladders);
     return h(
       'div',
       { class: 'stack' },
       heading(first, second, rulesLink(x)),
-      h('div', { class: 'subhead' }, periodDates(x), ladders.length > 1 && choices(t('ladders'), ladders)),
+      h('div', { class: 'subhead' }, periodDates(x), !isMain && kinds),
       runningNotice(x.reconstruction),
       rungs(x, days),
-      moves(x, days),
       sections({
-        matrix: [x.matrix.cells.some(c => c.customers) && matrix(x.matrix, names.ladders[0].name, x.as_of), funnel(x)],
+        matrix: [
+          moves(x, days),
+          x.matrix.cells.some(c => c.customers) && matrix(x.matrix, main, x.as_of),
+          funnel(x),
+          isMain && others.length > 0 && card({ title: t('other.ladders'), note: paragraph(...others.map(l => otherLadder(l))) }, kinds),
+        ],
       }),
       about(
         nonBuyersNote(x),
