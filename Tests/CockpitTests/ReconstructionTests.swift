@@ -122,7 +122,7 @@ import Testing
             trend.objects("points").map { $0["reconstructed"] as? Bool } == Array(repeating: true, count: 26) + [false])
     }
 
-    @Test(arguments: [true, false]) func reconstructionAppliesGracePeriodsOnlyIfTheStateDid(atOnce: Bool) throws {
+    @Test(arguments: [true, false]) func reconstructionNeverAppliesGracePeriods(atOnce: Bool) throws {
         let (events, grace) = (orders(days: 390), 30 * Self.day)
         let shop = try Shop(grace: grace)
         shop.receive(events, atOnce: atOnce)
@@ -132,7 +132,7 @@ import Testing
             try realTimeCounts(events, yesterday, grace: grace), try realTimeCounts(events, yesterday)
         )
         #expect(delayed != immediate)
-        #expect(try shop.counts(on: yesterday) == (atOnce ? immediate : delayed))
+        #expect(try shop.counts(on: yesterday) == immediate)
     }
 
     @Test func anImportNeverOverwritesRecordedDays() throws {
@@ -254,22 +254,41 @@ import Testing
     }
 
     #if SLOW_TESTS
-    /// An import leaves nobody waiting for a downgrade, so nobody becomes lost in the 30 days after it.
+    /// An import leaves nobody waiting for a downgrade, so the record has nobody who became lost in the 30 days after it.
     @Test(arguments: [Int64(0), 30]) func theGracePeriodAfterAnImportIsNoFallInChurn(grace: Int64) throws {
         let (shop, imported) = (try Shop(grace: grace * Self.day), Self.now - 20 * Self.day)
-        shop.receive(orders(days: 300), atOnce: true, until: imported)
+        let events = orders(days: 300).filter { $0.at <= imported }
+        shop.cockpit.reconfigure { $0.fitsOnDemand = true }
+        shop.receive(events, atOnce: true, until: imported)
         shop.reconstruct()
         shop.receive([], atOnce: true)
+
+        func notLost(on day: Int64) -> Set<String> {
+            var ages: [String: [Int64]] = [:]
+            for event in events {
+                let age = day - event.at / Self.day
+                if age >= 0 && age < 60 { ages[event.customer, default: []].append(age) }
+            }
+            return Set(ages.filter { entry in entry.value.count >= 3 || entry.value.contains { $0 < 40 } }.keys)
+        }
         let churn = try #require(
             try shop.json("/v1/overview").objects("kpis").first { $0.string("id") == "churn_rate" })
-        #expect(churn.string("low_until") == (grace > 0 ? "2026-03-07" : nil))
-        #expect((churn.number("previous") == nil) == (grace > 0))
+        #expect(churn.string("low_until") == nil)
+        // Without a grace period, the latest days come from recorded changes, which this shop does not store.
+        let lastDays: [String: Int64] = ["value": Self.today - 1, "previous": Self.today - 31]
+        for (key, lastDay) in lastDays where grace > 0 || key == "previous" {
+            let base = notLost(on: lastDay - 30)
+            let rate = Double(base.subtracting(notLost(on: lastDay)).count) / Double(base.count)
+            let error = abs(try #require(churn.number(key)) - rate)
+            #expect(rate > 0 && error < 0.001, "\(key)")
+        }
     }
 
     /// The import was on 7 December. Nobody became lost in the next 30 days, and three customers a day have since. Only
     /// in a shop without a grace period is that a rise.
     @Test(arguments: [Int64(0), 30]) func theGracePeriodAfterAnImportIsNoBaselineForChurn(grace: Int64) throws {
         let shop = try Shop(grace: grace * Self.day)
+        shop.cockpit.reconfigure { $0.fitsOnDemand = true }
         shop.receive(orders(days: 300, customers: 0..<600), atOnce: true, until: Self.now - 80 * Self.day)
         shop.reconstruct()
         shop.receive([], atOnce: true)
@@ -291,7 +310,8 @@ import Testing
             let lines = try TestShop(shop.cockpit).text("/v1/report", ["month": month]).split(separator: "<tr>")
             return lines.first { $0.contains(">Churn rate<") }?.prefix { $0 != "\n" }.count { $0 == "%" } ?? 0
         }
-        #expect(try ["2026-01", "2026-02"].map(churnRates) == (grace == 0 ? [2, 2] : [0, 1]))
+        // By their orders, all customers were lost before February, so that month has no restated rate.
+        #expect(try ["2026-01", "2026-02"].map(churnRates) == (grace == 0 ? [2, 2] : [2, 0]))
     }
     #endif
 
