@@ -51,38 +51,12 @@ private final class FileShop {
         lastDay = end
         engine.endImport(until: noon(end) - early, at: now)
         engine.settle(at: now)
-        try recordChanges()
-        return try cockpit(now: now)
+        return try TestShop([engine], version, recordingIn: store, now: now)
     }
 
     private func order(_ customer: String, at: Int64, now: Int64, mute: Mute) {
         let outcome = engine.send(.purchase, customer, id: "\(at)", at: at, arrivingAt: now, amount: 1_000, mute: mute)
         #expect(outcome == .accepted)
-    }
-
-    private func recordChanges() throws {
-        var batch = HistoryBatch()
-        engine.takeEffects { effect in
-            guard effect.kind == .rungChanged else { return }
-            batch.changes.append(
-                Change(
-                    at: effect.decidedAt, day: effect.decidedAt / day, customer: Array(effect.customer), kind: .rung,
-                    subject: "tier", from: effect.from.map { String(decoding: $0, as: UTF8.self) },
-                    to: String(decoding: effect.to, as: UTF8.self), cause: .event, version: "v1"))
-        }
-        try store.write(batch)
-    }
-
-    /// Returns a cockpit that has done its background work.
-    private func cockpit(now: Int64) throws -> TestShop {
-        let shop = TestShop([engine], version) { $0.now = { now } }
-        let history = HistoryQueries(store, nil) { Issue.record("\($0)") }
-        shop.cockpit.history = history
-        let aggregates = try AggregateScan(followUp: nil, try shop.cockpit.displayFit()).run(shop.cockpit.shards)
-        history.save(aggregates, of: AllShards(shop.cockpit.shards))
-        shop.cockpit.completeHistory()
-        try history.saveRungCounts(aggregates, unapplied: [])
-        return shop
     }
 }
 

@@ -71,6 +71,29 @@ struct TestShop {
         cockpit = Cockpit(shards, options)
     }
 
+    /// Stores the engines' latest moves on the ladder `tier`, and creates a cockpit that has done its background work.
+    init(_ engines: [Engine], _ version: Version, recordingIn store: HistoryStore, now: Int64) throws {
+        var batch = HistoryBatch()
+        for engine in engines {
+            engine.takeEffects { effect in
+                guard effect.kind == .rungChanged else { return }
+                batch.changes.append(
+                    Change(
+                        at: effect.decidedAt, day: effect.decidedAt / TestShop.day, customer: Array(effect.customer),
+                        kind: .rung, subject: "tier", from: effect.from.map { String(decoding: $0, as: UTF8.self) },
+                        to: String(decoding: effect.to, as: UTF8.self), cause: .event, version: "v1"))
+            }
+        }
+        try store.write(batch)
+        self.init(engines, version) { $0.now = { now } }
+        let history = HistoryQueries(store, nil) { Issue.record("\($0)") }
+        cockpit.history = history
+        let aggregates = try AggregateScan(followUp: nil, try cockpit.displayFit()).run(cockpit.shards)
+        history.save(aggregates, of: AllShards(cockpit.shards))
+        cockpit.completeHistory()
+        try history.saveRungCounts(aggregates, unapplied: [])
+    }
+
     /// Creates a cockpit for several shards.
     init(shards providers: [any ShardProvider], followUpStore: FollowUpStore? = nil) throws {
         let shards = FollowedShards()

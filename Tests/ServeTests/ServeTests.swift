@@ -19,6 +19,7 @@ import Testing
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
+    @Test func reportsCompareLikeWithLikeAfterAnImportAndANewTier() throws { try run("like_with_like") }
     @Test func aFileThatDisagreesWithEarlierOnesRaisesAQuestion() throws { try run("conflicts") }
     @Test func randomFilesCauseTheOraclesEventsDespiteKills() throws { try run("random_files") }
     @Test func maintenanceBetweenTwoFilesWarnsOfNobody() throws { try run("between_files") }

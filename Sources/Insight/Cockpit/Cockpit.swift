@@ -105,6 +105,7 @@ package final class Cockpit: Sendable {
     let fitter: Fitter
     let profiles: ProfileLookup
     let reconstructor: Reconstructor
+    let restater: Restater
     let backtester = Backtester()
     let reachReplays = ReachReplays()
     let aggregatesCache: CustomerAggregatesCache
@@ -126,6 +127,7 @@ package final class Cockpit: Sendable {
         fitter = Fitter(shards, horizon: options.fitHorizon, fitsOnDemand: options.fitsOnDemand, now: options.now)
         profiles = ProfileLookup(shards)
         reconstructor = Reconstructor(shards)
+        restater = Restater(shards)
         let historyHolder = HistoryHolder()
         aggregatesCache = CustomerAggregatesCache(shards, followUp: options.followUpRule, fitter: fitter) {
             aggregates in
@@ -159,6 +161,7 @@ package final class Cockpit: Sendable {
     package func forgetResults() {
         fitter.forgetDisplayOnlyFit()
         aggregatesCache.removeAll()
+        restater.forget()
         customerListCache.removeAll()
         followUpCache.removeAll()
         followUpEffectCache.removeAll()

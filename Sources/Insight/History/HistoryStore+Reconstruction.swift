@@ -97,20 +97,6 @@ extension HistoryStore {
         }
     }
 
-    /// Returns the customer's rung before their first recorded change on a ladder, or nil if there is no such change.
-    /// Returns an empty string if the customer was new at that change.
-    package func rungBeforeRecording(of customer: [UInt8], on ladder: String) throws(DatabaseFailure) -> String? {
-        try state.withLock { state throws(DatabaseFailure) in
-            try state.database.rows(
-                """
-                SELECT word FROM changes INDEXED BY trails LEFT JOIN words ON words.id = "from"
-                WHERE customer = (SELECT id FROM customers WHERE name = ?) AND subject = ? AND kind = 0 AND number >= 0
-                ORDER BY at, number LIMIT 1
-                """, .bytes(customer), .number(try state.id(of: ladder))
-            ) { $0.text(0) }.first
-        }
-    }
-
     /// Deletes the previous reconstruction, whether it was finished or not, to make room for a new one from `firstDay`
     /// until `end`. Rung counts for earlier days are kept, because they cannot be recomputed.
     package func deleteReconstruction(from firstDay: Int64, until end: Int64) throws(DatabaseFailure) {

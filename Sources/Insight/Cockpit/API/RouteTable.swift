@@ -267,7 +267,8 @@ extension Route {
 /// The parameter lists that several routes share, or that are too long for the table.
 enum Parameters {
     static let filter: [String] = [
-        "where", "q", "contactable", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered", "split",
+        "where", "q", "contactable", "moved", "on", "from", "to", "restated", "ordered", "min_orders", "first_ordered",
+        "split",
     ]
     static let portraits: [String] = filter + ["days", "ladder", "dimension", "region"]
     static let count: [String] = filter + ["sum"]

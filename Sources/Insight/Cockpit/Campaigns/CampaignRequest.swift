@@ -13,7 +13,8 @@ struct CampaignRequest {
     /// name a person who is erased later.
     var selection: [String: String] {
         let names = [
-            "list", "reason", "due", "moved", "on", "from", "to", "ordered", "min_orders", "first_ordered", "split",
+            "list", "reason", "due", "moved", "on", "from", "to", "restated", "ordered", "min_orders", "first_ordered",
+            "split",
         ]
         var selection = request.parameters.filter { names.contains($0.key) }
         selection["where"] = request.parameters["where"] ?? ""

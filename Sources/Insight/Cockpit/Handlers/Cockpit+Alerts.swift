@@ -17,7 +17,9 @@ extension Cockpit {
             aggregates.metadata.respondingShards == aggregates.metadata.shardCount,
             history.hasSavedCounts(on: aggregates.today)
         else { return nil }
-        let readings = try Alerts(DailyAggregates(aggregates, history)).readings
+        let recorded = try DailyAggregates(aggregates, history)
+        guard let daily = try? withAlertSources(recorded) else { return nil }
+        let readings = try Alerts(daily).readings
         // A reconstruction of the earlier history may have begun, or even ended, during the queries.
         guard !reconstructor.isRunning, history.hasSavedCounts(on: aggregates.today) else { return nil }
         return AlertReadings(

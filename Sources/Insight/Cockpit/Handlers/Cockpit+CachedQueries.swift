@@ -11,15 +11,11 @@ extension Cockpit {
     func revenueByRung(on index: Int, in days: DayRange, _ daily: DailyAggregates) throws(Problem) -> RevenueByRung? {
         let (rules, condition) = (daily.aggregates.rules, daily.aggregates.filter?.condition ?? "")
         let ladder = rules.ladders[index].source.name
-        guard let history, let totals = daily.aggregates.days.totals(days), !daily.archivedLadders.contains(index)
-        else { return nil }
-        let isKnown = try readHistory { () throws(DatabaseFailure) in
-            if try !history.isComparable(on: index, rules) { return false }
-            return try history.hasMoves(on: ladder, in: days)
-        }
-        guard isKnown else { return nil }
+        let log = try readHistory { () throws(DatabaseFailure) in try daily.changeLog(on: index, in: days) }
+        guard let history = log, let totals = daily.aggregates.days.totals(days) else { return nil }
+        let restated = daily.source(index).restatement
         // The totals are part of the key, so that a late order or refund shows at once.
-        let key = "\(ladder) \(days) \(totals) \(condition)"
+        let key = "\(ladder) \(days) \(totals) \(restated?.id ?? 0) \(condition)"
         return try aggregatesCache.revenueByRung.value(key, requiresFresh: true) { () throws(Problem) in
             let former = try readHistory { () throws(DatabaseFailure) in
                 try history.store.formerRungs(
@@ -28,7 +24,7 @@ extension Cockpit {
             let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
             let (parts, metadata) = shards.map { shard in
                 (try? Selection(criteria, shard, display)).map {
-                    RevenueByRung($0, ladder: ladder, days: days, formerRungs: former)
+                    RevenueByRung($0, ladder: ladder, days: days, formerRungs: former, restatement: restated)
                 }
             }
             let counted = parts.compactMap(\.self)
@@ -36,14 +32,20 @@ extension Cockpit {
         }
     }
 
-    /// Returns nil without a history. The result is kept for two minutes, because a year of moves is slow to read.
-    func history(of selection: CustomerAggregates) throws(Problem) -> SelectionHistory? {
-        guard let history, let condition = selection.filter?.condition else { return nil }
+    /// Returns nil without a history or a filter. The result is kept for two minutes, because a year of moves is slow
+    /// to read.
+    func history(
+        of selection: CustomerAggregates, in restated: Restatement? = nil
+    ) throws(Problem) -> SelectionHistory? {
+        guard let log = restated?.history ?? history, let condition = selection.filter?.condition else { return nil }
         let (ladders, metadata) = (selection.rules.ladders.map(\.source.name), selection.metadata)
-        let key = "\(selection.today) \(metadata.respondingShards) \(metadata.appliedVersions) \(ladders) \(condition)"
+        let state = "\(selection.today) \(metadata.respondingShards) \(metadata.appliedVersions) \(restated?.id ?? 0)"
+        let key = "\(state) \(ladders) \(condition)"
         func compute() throws(Problem) -> SelectionHistory {
             let ids = try ids(matching: condition)
-            return try readHistory { () throws(DatabaseFailure) in try SelectionHistory(selection, ids: ids, history) }
+            return try readHistory { () throws(DatabaseFailure) in
+                try SelectionHistory(selection, ids: ids, log, restatement: restated)
+            }
         }
         return try reconstructor.isRunning
             ? compute() : aggregatesCache.histories.value(key, requiresFresh: true, compute)

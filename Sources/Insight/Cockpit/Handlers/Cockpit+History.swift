@@ -8,22 +8,23 @@ import Rules
 
 extension Cockpit {
     /// Returns which days of the history were reconstructed, meaning computed afterwards from the orders because they
-    /// were not recorded at the time.
-    func reconstructedPast() throws(Problem) -> ReconstructedPast {
+    /// were not recorded at the time. If one of a report's `sources` is the restatement, the result describes that.
+    func reconstructedPast(_ sources: [RungSource] = []) throws(Problem) -> ReconstructedPast {
         // Read the flag before reading the store. Otherwise a reconstruction that finishes between the two reads would
         // be reported as neither running nor stored.
-        let isRunning = reconstructor.isRunning
+        let isRunning = reconstructor.isRunning || (history != nil && sources.contains { $0.log == nil })
+        let log = sources.compactMap(\.restatement).first?.history ?? history
         return ReconstructedPast(
             isRunning: isRunning,
-            stored: try readHistory { () throws(DatabaseFailure) in try history?.store.reconstruction() })
+            stored: try readHistory { () throws(DatabaseFailure) in try log?.store.reconstruction() })
     }
 
     private static let maxTrendDays: Int64 = 1_100
 
     /// Responds with the number of customers on each rung, at weekly intervals.
     func trend(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let daily = try dailyAggregates(request)
-        let aggregates = daily.aggregates
+        let recorded = try dailyAggregates(request)
+        let aggregates = recorded.aggregates
         let index = try ladder(request.parameters["ladder"], aggregates)
         var length: Int64 = 182
         if let text = request.parameters["days"], !text.isEmpty {
@@ -34,26 +35,29 @@ extension Cockpit {
         }
         let ladder = aggregates.rules.ladders[index].source
         let days = stride(from: aggregates.today - length / 7 * 7, through: aggregates.today, by: 7).map { $0 }
+        let first = max(days[0], aggregates.today - Int64(Limits.orderRetentionDays))
+        let daily = try comparable(recorded, on: aggregates.today...aggregates.today, since: first)
         let (countsByDay, since, versions) = try readHistory { () throws(DatabaseFailure) in
             var countsByDay: [Int64: HistoryStore.Counts] = [:]
             for day in days { countsByDay[day] = try daily.rungCounts(on: index, day) }
             return (countsByDay, try daily.firstCountedDay(on: index), try history?.store.versions() ?? [])
         }
+        let missing: [Int64] = daily.isRestated(index) ? [] : days.filter { countsByDay[$0] == nil }
         let archived = try readHistory { () throws(DatabaseFailure) in
-            try daily.history?.store.rungCounts(
-                on: aggregates.rules.archive(of: index), days.filter { countsByDay[$0] == nil }) ?? [:]
+            try daily.history?.store.rungCounts(on: aggregates.rules.archive(of: index), missing) ?? [:]
         }
         let filling = try readHistory { () throws(DatabaseFailure) in
             var filling: Set<Int64> = []
             for day in days where try daily.isTooEarlyToCompare(day, on: index) { filling.insert(day) }
             return filling
         }
-        let past = try reconstructedPast()
+        let past = try reconstructedPast([daily.source(index)])
         return json { json in
             aggregates.metadata.write(to: json)
             past.write(to: json)
             json.string("ladder", ladder.name)
             json.string("since", since.map(dayText))
+            json.bool("restated", daily.isRestated(index))
             json.objects("points", days) { day in
                 json.string("day", dayText(day))
                 past.writeMarks(day: day, to: json)

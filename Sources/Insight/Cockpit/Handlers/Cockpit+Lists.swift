@@ -111,8 +111,14 @@ extension Cockpit {
     /// Returns the customers that a query has to scan.
     func candidates(_ movement: MovementQuery?) throws(Problem) -> Candidates {
         guard let movement else { return .all }
-        guard let history else { throw Cockpit.noHistory }
-        return .listed(try movement.customers(history, try aggregatesCache.current()))
+        guard var log = history else { throw Cockpit.noHistory }
+        if movement.isRestated {
+            guard let restated = try restatement(under: AllShards(shards).activeRules().rules, waits: true) else {
+                throw Problem(503, "the restated moves are not available", "try again in a moment")
+            }
+            log = restated.history
+        }
+        return .listed(try movement.customers(log, try aggregatesCache.current()))
     }
 
     /// Reports an export to the audit log. Tables printed by `rfmd query` are not reported, because they are read on

@@ -20,11 +20,13 @@ extension Cockpit {
         }
         let period = try Period(
             month: request.parameters["month"], firstDay: daily.firstDay, lastWholeDay: aggregates.lastWholeDay)
-        let past = try reconstructedPast()
-        let report = try readHistory { () throws(DatabaseFailure) in try MonthlyReport(daily, period, past) }
+        let first = period.days(comparedBy: .previous).lowerBound - 1
+        let sourced = try comparable(daily, on: period.days, since: first, waits: true)
+        let past = try reconstructedPast(Array(sourced.sources.values))
+        let report = try readHistory { () throws(DatabaseFailure) in try MonthlyReport(sourced, period, past) }
         let accuracy = aggregates.rules.warnings.isEmpty || !isWhole ? nil : try warningAccuracy(for: period.days)
         let words = ReportWording(language, rules: aggregates.rules, currency: aggregates.currency)
-        let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
+        let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: report.previous)
         let guests = GuestRevenue(options.guestSales(), periods, shown)
         var page = MonthlyReportPage(

@@ -62,7 +62,9 @@ extension Cockpit {
         let comparison = try Period.Comparison(parameter: request.parameters["compare"])
         let daily = try dailyAggregates(request)
         let period = try period(request, daily)
-        let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
+        let first = period.days(comparedBy: comparison).lowerBound - 1
+        let sourced = try withAlertSources(comparable(daily, on: period.days, since: first))
+        let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: period.days(comparedBy: comparison))
         let guests = GuestRevenue(options.guestSales(), periods, shown)
         var overview = Overview(
@@ -70,7 +72,7 @@ extension Cockpit {
             sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
             change: try revenueChange(daily.aggregates, periods, guests))
         overview.guests = guests
-        let past = try reconstructedPast()
+        let past = try reconstructedPast(Array(shown.sources.values))
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
                 daily.aggregates.metadata.write(to: json)
@@ -100,12 +102,13 @@ extension Cockpit {
         let daily = try dailyAggregates(request)
         let aggregates = daily.aggregates
         let period = try period(request, daily)
-        let shown = try readHistory { () throws(DatabaseFailure) in try daily.showing(period) }
+        let sourced = try comparable(daily, on: period.days, since: period.days.lowerBound - 1)
+        let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let ladder = try ladder(request.parameters["ladder"], aggregates)
         let tiers = TiersReport(
             daily: shown, period: period, ladder: ladder, atStart: try revenueByRung(on: ladder, in: period.days, shown)
         )
-        let past = try reconstructedPast()
+        let past = try reconstructedPast([shown.source(ladder)])
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
                 aggregates.metadata.write(to: json)

@@ -107,6 +107,12 @@ package final class HistoryQueries: Sendable {
             try saveOrderAggregates(aggregates, rewritesAllDays: rewritesAllDays)
             try RungEngagement.save(aggregates, to: store)
             try saveRungCountsIfDue(aggregates, shards)
+            // The first fingerprints wait until the feed has stored the earlier rules versions.
+            if !aggregates.days.hasArchive, feed == nil || hasSavedCounts(on: aggregates.today),
+                let breaks = try? Breaks(store, aggregates, shards)
+            {
+                try breaks.noteRules()
+            }
             try saveMoveCounts(aggregates)
             try prune(aggregates)
             state.withLock { state in

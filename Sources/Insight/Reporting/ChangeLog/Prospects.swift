@@ -6,7 +6,9 @@ import Rules
 
 extension Ruleset {
     /// Returns whom the figures of a ladder count.
-    func basis(of ladder: Int) -> CountingBasis { inputs(of: ladders[ladder]).readsOnlyClicks ? .everyone : .buyers }
+    package func basis(of ladder: Int) -> CountingBasis {
+        inputs(of: ladders[ladder]).readsOnlyClicks ? .everyone : .buyers
+    }
 
     /// Returns the name of a ladder's days that were counted on the other basis, as those of 0.3.0 were.
     package func archive(of ladder: Int) -> String { basis(of: ladder).other.archived(ladders[ladder].source.name) }

@@ -11,17 +11,23 @@ package final class SelectionHistory: Sendable {
     package let members: HistoryStore.Members
     private let aggregates: CustomerAggregates
     private let calendar: ChangeCalendar
-    /// For each ladder, the counts at the end of yesterday.
+    /// For each ladder, the present counts and those at the end of yesterday.
+    private let today: [HistoryStore.Counts]
     private let yesterday: [HistoryStore.Counts]
     /// For each ladder, the counts at the end of each day, as far back as they were needed.
     private let counts: Mutex<[[Int64: HistoryStore.Counts]]>
     private let crossings = ResultCache<[Int64]>()
 
-    package init(_ aggregates: CustomerAggregates, ids: Set<Digest>, _ shop: HistoryQueries) throws(DatabaseFailure) {
+    /// With a restatement, `shop` must be its history.
+    package init(
+        _ aggregates: CustomerAggregates, ids: Set<Digest>, _ shop: HistoryQueries, restatement: Restatement?
+    ) throws(DatabaseFailure) {
         let members = try shop.store.members { ids.contains(Digest(of: $0)) }
         calendar = try ChangeCalendar(aggregates.rules.zone, shop.store)
         let midnight = calendar.end(of: aggregates.today - 1)
-        var yesterday = aggregates.ladders.indices.map(aggregates.counts)
+        let today = aggregates.ladders.indices.map { restatement?.counts(of: ids, on: $0) ?? aggregates.counts($0) }
+        self.today = today
+        var yesterday = today
         for (index, ladder) in aggregates.rules.ladders.enumerated() {
             yesterday[index].undo(try shop.store.moves(on: ladder.source.name, after: midnight, of: members))
         }
@@ -38,6 +44,7 @@ package final class SelectionHistory: Sendable {
     }
 
     func rungCounts(on ladder: Int, _ day: Int64) throws(DatabaseFailure) -> HistoryStore.Counts? {
+        if day == aggregates.today { return today[ladder] }
         guard day < aggregates.today, try day >= firstCountedDay(on: ladder) ?? .max else { return nil }
         let name = aggregates.rules.ladders[ladder].source.name
         return try counts.withLock { counts throws(DatabaseFailure) in

@@ -16,6 +16,8 @@ package struct MovementQuery: Hashable, Sendable {
     var from: HistoryStore.Origin
     /// The destination rungs, or empty to match any rung. A move from one of these rungs to another does not match.
     var to: [String]
+    /// Whether the moves are those of the restatement instead of the recorded ones.
+    package var isRestated = false
 
     /// The maximum length of a `recent` span, in days.
     private static let maxDays: Int64 = 400
@@ -26,11 +28,11 @@ package struct MovementQuery: Hashable, Sendable {
         (self.span, self.ladder, self.from, self.to) = (span, ladder, from, to)
     }
 
-    /// Parses the parameters `moved`, `on`, `from` and `to`. Returns nil if the request has none of them.
+    /// Parses the parameters `moved`, `on`, `from`, `to` and `restated`. Returns nil if the request has none of them.
     package init?(_ parameters: [String: String]) throws(Problem) {
         func parameter(_ name: String) -> String? { parameters[name].flatMap { $0.isEmpty ? nil : $0 } }
         guard let text = parameter("moved") else {
-            if let name = ["on", "from", "to"].first(where: { parameter($0) != nil }) {
+            if let name = ["on", "from", "to", "restated"].first(where: { parameter($0) != nil }) {
                 throw Problem(
                     400, "missing parameter", "'\(name)' requires the 'moved' parameter, as in moved=30d",
                     parameter: name)
@@ -56,6 +58,10 @@ package struct MovementQuery: Hashable, Sendable {
             }
         let to = parameter("to")?.split(separator: ",").map { String($0) } ?? []
         self.init(span: span, ladder: parameter("on"), from: from, to: to)
+        if let restated = parameter("restated") {
+            guard restated == "true" else { throw .invalidParameter("restated", restated, "expected true") }
+            isRestated = true
+        }
     }
 
     var link: Link {
@@ -72,6 +78,7 @@ package struct MovementQuery: Hashable, Sendable {
         case .rung(let name): link.append(("from", name))
         }
         if !to.isEmpty { link.append(("to", to.joined(separator: ","))) }
+        if isRestated { link.append(("restated", "true")) }
         return link
     }
 

@@ -17,6 +17,8 @@ package final class Reconstructor: Sendable {
         var sampledOrders: Int64?
         /// The number of orders across all customers. It is counted once `sampledOrders` has stopped changing.
         var orders: Int64?
+        /// The latest value of `orders`, and the last day that it covers.
+        var counted: (lastDay: Int64, orders: Int64)?
         var isRunning = false
     }
 
@@ -87,11 +89,11 @@ package final class Reconstructor: Sendable {
         }
         var orders = previous.orders ?? 0
         if previous.orders == nil { orders = try countOrders(until: work.days.upperBound, among: .max) }
+        try noteImport(ifMore: orders, work, history.store)
         let rulesHash = Int64(truncatingIfNeeded: work.version.digest.high)
         let isOutOfDate = stored.map { stored in
-            // A single late order or refund does not justify a new reconstruction. Far fewer orders mean that the state
-            // was deleted.
-            orders * 200 > stored.orders * 201 || orders * 2 < stored.orders
+            // Far fewer orders mean that the state was deleted.
+            Reconstructor.isImport(from: stored.orders, to: orders) || orders * 2 < stored.orders
                 || rulesHash != stored.rulesHash && work.today - stored.lastDay <= Reconstructor.tuningDays
                 // Recording has not begun yet, and more days have passed since the last reconstruction.
                 || work.days.upperBound > stored.lastDay
@@ -103,6 +105,22 @@ package final class Reconstructor: Sendable {
         try work.run { ($0.orders, $0.rulesHash) = (orders, rulesHash) }
         state.withLock { $0.isRunning = false }
         return pause
+    }
+
+    /// Whether the number of past orders has grown by more than a few late ones.
+    private static func isImport(from before: Int64, to orders: Int64) -> Bool { orders * 200 > before * 201 }
+
+    /// Notes a break if older orders have arrived since days were recorded. The counts would only show it tomorrow.
+    private func noteImport(ifMore orders: Int64, _ work: StateReconstruction, _ store: HistoryStore) throws(Problem) {
+        let lastDay = work.days.upperBound
+        if let before = state.withLock({ $0.counted }), before.lastDay == lastDay, work.today > lastDay + 1,
+            Reconstructor.isImport(from: before.orders, to: orders)
+        {
+            do throws(DatabaseFailure) { try Breaks.noteImport(on: work.today, in: store) } catch {
+                throw .history(error)
+            }
+        }
+        state.withLock { $0.counted = (lastDay, orders) }
     }
 
     /// Counts the orders up to `lastDay`, sampling at most `limit` customers per shard. The sampling stride is a power

@@ -20,6 +20,7 @@ struct StateReconstruction {
     let days: ClosedRange<Int64>
     /// The time at which the recorded changes take over, in ms.
     private let end: Int64
+    private var keepsWarnings = true
 
     /// The number of customers replayed at a time, across all shards.
     private static let chunkSize = 20_000
@@ -51,10 +52,21 @@ struct StateReconstruction {
         days = firstDay...firstRecordedDay - 1
     }
 
+    /// Prepares a replay of the ladders alone, up to the present, into an empty store.
+    init(restating shards: AllShards, into store: HistoryStore, today: Int64) throws(Problem) {
+        let version = try shards.activeRules().version.withoutPlaybooks
+        let now = try shards.scan({ _, time in time }).compactMap(\.self).max()
+        (self.shards, self.store, self.version, self.today) = (shards, store, version, today)
+        days = (today - Int64(Limits.orderRetentionDays))...today
+        end = (now ?? version.zone.start(of: today)) + 1
+        keepsWarnings = false
+    }
+
     /// Replaces the reconstructed past in the store. `describe` may add details to the stored `Reconstruction`.
-    func run(describe: (inout Reconstruction) -> Void) throws(Problem) {
+    /// `inspect` receives each engine that has replayed some of the customers.
+    func run(describe: (inout Reconstruction) -> Void, inspect: (Engine) -> Void = { _ in }) throws(Problem) {
         let sample = try takeSample()
-        let rules = try chooseRules(sample)
+        let rules = replayedRules(sample)
         let recorder = PastRecorder(rules, days: days, firstDayWithChanges: firstDayWithChanges(sample, rules))
         try accessingStore { () throws(DatabaseFailure) in
             try store.deleteReconstruction(from: days.lowerBound, until: end)
@@ -76,7 +88,9 @@ struct StateReconstruction {
             }
             for part in parts {
                 gaps.add(part.gaps)
-                recorder.countMoves(of: replay(part.sorted(), rules, onEffect: recorder.record))
+                let engine = replay(part.sorted(), rules, onEffect: recorder.record)
+                recorder.countMoves(of: engine)
+                inspect(engine)
             }
             try accessingStore { () throws(DatabaseFailure) in try recorder.flush(to: store) }
             recorder.forgetCustomers()
@@ -107,7 +121,8 @@ struct StateReconstruction {
     /// data, returns the last day whose results are therefore only an estimate.
     private func estimates(_ gaps: RebuiltEvents.Gaps) -> [Reconstruction.Estimate: Int64] {
         let rules = version.ruleset(with: version.fit)
-        let inputs = rules.ladders.map(rules.inputs) + rules.warnings.map(rules.inputs)
+        let warnings = keepsWarnings ? rules.warnings : []
+        let inputs = rules.ladders.map(rules.inputs) + warnings.map(rules.inputs)
         let lookback = inputs.map(\.lookbackDays).max() ?? 0
         var estimates: [Reconstruction.Estimate: Int64] = [:]
         if gaps.hasClicks && inputs.contains(where: \.readsClicks) { estimates[.clicks] = days.upperBound }
@@ -121,8 +136,6 @@ struct StateReconstruction {
 
     private struct Sample {
         var events: [EventLog] = []
-        /// Each customer's current rung on each ladder.
-        var rungs: [[UInt8]: [String?]] = [:]
         var hasClicks = false
         /// The number of customers that each sampled customer represents.
         var step = 1
@@ -135,68 +148,31 @@ struct StateReconstruction {
         let parts = try shards.scan { [end, step = sample.step] engine, _ in
             let reader = CustomerReader(engine, query, at: end)
             let ordinals = stride(from: 0, to: reader.customerCount, by: step)
-            let rungs = ordinals.map { ordinal in
-                (
-                    reader.withID(ordinal) { Array($0) },
-                    query.rules.ladders.indices.map { reader.rung(of: ordinal, on: $0) }
-                )
-            }
-            return (events: RebuiltEvents(reader, ordinals, before: end), rungs: rungs)
+            return RebuiltEvents(reader, ordinals, before: end)
         }
-        for part in parts {
-            sample.events.append(part.events.sorted())
-            sample.rungs.merge(part.rungs) { $1 }
-            sample.hasClicks = sample.hasClicks || part.events.gaps.hasClicks
-        }
+        sample.events = parts.map { $0.sorted() }
+        sample.hasClicks = parts.contains { $0.gaps.hasClicks }
         sample.shardCount = parts.count
         return sample
     }
 
-    /// Returns the rules that make the reconstructed days line up best with the recorded ones.
-    ///
-    /// A ladder's grace period and margin normally delay downgrades, but not when the daemon receives a year of orders
-    /// at once. Replaying the past with those delays would end with a month of pending downgrades that never happen,
-    /// and the trend would jump. So the sample is replayed both with and without the delays, and the variant that puts
-    /// more customers on their actual rungs wins.
-    private func chooseRules(_ sample: Sample) throws(Problem) -> Ruleset {
-        var delayed = version
+    /// Returns the running rules without grace periods and margins, so that a day's counts follow from the orders alone.
+    private func replayedRules(_ sample: Sample) -> Ruleset {
+        var replayed = version
         // The history has no tags.
-        delayed.tags = []
+        replayed.tags = []
         // Leave out warnings that read clicks. Past clicks are not kept, so such warnings would be raised for customers
         // who never stopped clicking. Also leave out warnings that read a customer's attributes or preferences, because
         // the replayed events have none.
         let running = version.ruleset(with: version.fit)
-        delayed.warnings = running.warnings.filter { warning in
+        replayed.warnings = running.warnings.filter { warning in
             let inputs = running.inputs(of: warning)
-            return !inputs.readsPortraits && !(sample.hasClicks && inputs.readsClicks)
+            return keepsWarnings && !inputs.readsPortraits && !(sample.hasClicks && inputs.readsClicks)
         }.map(\.source)
-        var immediate = delayed
-        for index in immediate.ladders.indices {
-            (immediate.ladders[index].grace, immediate.ladders[index].margin) = (0, LadderSource.noMargin)
+        for index in replayed.ladders.indices {
+            (replayed.ladders[index].grace, replayed.ladders[index].margin) = (0, LadderSource.noMargin)
         }
-        let candidates = [delayed, immediate].map { $0.ruleset(with: version.fit) }
-        if immediate.ladders == delayed.ladders { return candidates[0] }
-        var actual = sample.rungs
-        try accessingStore { () throws(DatabaseFailure) in
-            for customer in sample.rungs.keys {
-                for (index, ladder) in version.ladders.enumerated() {
-                    if let rung = try store.rungBeforeRecording(of: customer, on: ladder.name) {
-                        actual[customer]?[index] = rung
-                    }
-                }
-            }
-        }
-        let matches = candidates.map { rules in
-            sample.events.reduce(0) { count, events in
-                let reader = CustomerReader(replay(events, rules))
-                return count
-                    + (0..<reader.customerCount).count { ordinal in
-                        actual[reader.withID(ordinal) { Array($0) }]
-                            == rules.ladders.indices.map { reader.rung(of: ordinal, on: $0) }
-                    }
-            }
-        }
-        return matches[1] > matches[0] ? candidates[1] : candidates[0]
+        return replayed.ruleset(with: version.fit)
     }
 
     /// Returns the first day whose changes are stored. The changes must be within the store's retention period and may

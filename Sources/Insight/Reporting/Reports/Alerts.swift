@@ -91,6 +91,9 @@ package struct Alerts {
 
     /// The past weeks that form the baseline, and how many of them must have data.
     static let (weeks, minWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
+    private static let churnDays: Int64 = 30
+    /// How many days the alerts about rungs look back, including their baselines.
+    package static let lookbackDays: Int64 = churnDays + 7 * weeks.upperBound
     /// The maximum number of rungs or regions that the overview lists for one alert.
     private static let maxGroups = 3
 
@@ -108,9 +111,10 @@ package struct Alerts {
         // Alerts are about today, whichever period is shown.
         var daily = daily
         daily.archivedLadders = []
+        daily.sources = daily.alertSources
         observed = try ObservedDays(daily)
         if let history = daily.history {
-            try addDepartures(daily, history)
+            try addDepartures(daily)
             try addChurn(daily)
             try addRejections(history)
             if let reading = try RungEngagement.reading(daily.aggregates, history.store, observed) {
@@ -154,15 +158,16 @@ package struct Alerts {
         return sorted.isEmpty ? nil : (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
     }
 
-    private mutating func addDepartures(_ daily: DailyAggregates, _ history: HistoryQueries) throws(DatabaseFailure) {
+    private mutating func addDepartures(_ daily: DailyAggregates) throws(DatabaseFailure) {
         let rules = daily.aggregates.rules
         var alert = Alert(id: "left_best", severity: .high, value: 0)
         guard let top = TopRung(rules) else { return readings.append(Reading(alert: alert)) }
-        guard try history.isComparable(on: 0, rules) else { return }
+        guard let history = daily.source(0).log, try history.isComparable(on: 0, rules) else { return }
         // A file brings all the moves of its days at once, so the earlier weeks are scaled to as many days.
-        let (week, calendar) = (DayRange(length: 7, until: daily.aggregates.lastWholeDay), try daily.calendar)
+        let (week, calendar) = (DayRange(length: 7, until: daily.aggregates.lastWholeDay), try daily.sourceCalendar(0))
         let (days, weeks) = (calendar.wholeFiles(week), [week] + observed.baselinePeriods(for: week))
-        let found = try history.count(.departures(from: top), in: weeks.map(calendar.wholeFiles), rules.zone)
+        let covered = weeks.map(calendar.wholeFiles).filter(daily.source(0).covers)
+        let found = try history.count(.departures(from: top), in: covered, rules.zone)
         var counts: [DayRange: Double] = [:]
         for week in weeks {
             let whole = calendar.wholeFiles(week)
@@ -178,13 +183,8 @@ package struct Alerts {
 
     private mutating func addChurn(_ daily: DailyAggregates) throws(DatabaseFailure) {
         let aggregates = daily.aggregates
-        let days = DayRange(length: 30, until: aggregates.lastWholeDay)
-        var periods = [days]
-        for earlier in observed.baselinePeriods(for: days) where try daily.endOfImportGrace(overlapping: earlier) == nil
-        {
-            periods.append(earlier)
-        }
-        let rates = try daily.churnRates(periods)
+        let days = DayRange(length: Alerts.churnDays, until: aggregates.lastWholeDay)
+        let rates = try daily.churnRates([days] + observed.baselinePeriods(for: days))
         var alert = Alert(id: "churn", severity: .high, value: 0, isShare: true)
         guard let lost = LostRungs(aggregates.rules) else { return readings.append(Reading(alert: alert)) }
         guard let value = rates[days], let baseline = Alerts.baseline(for: days, rates) else { return }

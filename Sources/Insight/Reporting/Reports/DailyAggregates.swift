@@ -21,6 +21,10 @@ package struct DailyAggregates {
     package private(set) var omittedOrders: [ReportFilter.Omission] = []
     /// The ladders whose counts all come from their archive, so that no comparison mixes two bases.
     package var archivedLadders: Set<Int> = []
+    /// The source of each ladder's past, by the ladder's index. The default is the whole record.
+    package var sources: [Int: RungSource] = [:]
+    /// The same for the alerts, which do not depend on the period that is shown.
+    package var alertSources: [Int: RungSource] = [:]
 
     package init(_ aggregates: CustomerAggregates, _ history: HistoryQueries?) throws(DatabaseFailure) {
         (self.aggregates, self.history) = (aggregates, history)
@@ -59,7 +63,7 @@ package struct DailyAggregates {
         if period.days.lowerBound < aggregates.days.opening { daily.aggregates.days.openingPeriod = period.days }
         guard let history, !period.isCurrent else { return daily }
         let (rules, bounds) = (aggregates.rules, [period.days.lowerBound - 1, period.days.upperBound])
-        for ladder in rules.ladders.indices {
+        for ladder in rules.ladders.indices where source(ladder).log === history {
             let archived = try history.store.rungCounts(on: rules.archive(of: ladder), bounds)
             if try archived.count > history.rungCounts(on: ladder, rules, bounds).count {
                 daily.archivedLadders.insert(ladder)
@@ -68,16 +72,30 @@ package struct DailyAggregates {
         return daily
     }
 
-    /// The stored changes, which a filtered report must limit to its members.
-    var changeLog: HistoryQueries? { history ?? selection?.shop }
+    package var recordedSource: RungSource { RungSource(log: history ?? selection?.shop, selection: selection) }
 
+    package func source(_ ladder: Int) -> RungSource { sources[ladder] ?? recordedSource }
+
+    package func isRestated(_ ladder: Int) -> Bool { source(ladder).restatement != nil }
+
+    /// The calendar of the recorded changes.
     var calendar: ChangeCalendar {
-        get throws(DatabaseFailure) { try ChangeCalendar(aggregates.rules.zone, changeLog?.store) }
+        get throws(DatabaseFailure) { try ChangeCalendar(aggregates.rules.zone, recordedSource.log?.store) }
+    }
+
+    func sourceCalendar(_ ladder: Int) throws(DatabaseFailure) -> ChangeCalendar {
+        try ChangeCalendar(aggregates.rules.zone, source(ladder).log?.store)
     }
 
     package func firstCountedDay(on ladder: Int) throws(DatabaseFailure) -> Int64? {
-        if let selection { return try selection.firstCountedDay(on: ladder) }
-        return try history?.firstCountedDay(on: ladder, aggregates.rules)
+        let source = self.source(ladder)
+        let first: Int64?
+        if let selection = source.selection {
+            first = try selection.firstCountedDay(on: ladder)
+        } else {
+            first = try source.log?.firstCountedDay(on: ladder, aggregates.rules)
+        }
+        return first.map { max($0, source.days.lowerBound) }
     }
 
     private func hasRevenue(_ days: DayRange) -> Bool {
@@ -122,14 +140,16 @@ package struct DailyAggregates {
     }
 
     /// Returns the number of customers on each rung (segment) of a ladder (segmentation) at the end of `day`, or the
-    /// current counts if `day` is today.
+    /// current counts if `day` is today. A restated ladder counts those who qualify, even today.
     package func rungCounts(on ladder: Int, _ day: Int64) throws(DatabaseFailure) -> HistoryStore.Counts? {
         if archivedLadders.contains(ladder) {
             return try history?.store.rungCounts(on: aggregates.rules.archive(of: ladder), [day])[day]
         }
-        if day == aggregates.today { return aggregates.counts(ladder) }
-        if let selection { return try selection.rungCounts(on: ladder, day) }
-        return try history?.rungCounts(on: ladder, aggregates.rules, [day])[day]
+        if day == aggregates.today && !isRestated(ladder) { return aggregates.counts(ladder) }
+        let source = self.source(ladder)
+        guard source.days.contains(day) else { return nil }
+        if let selection = source.selection { return try selection.rungCounts(on: ladder, day) }
+        return try source.log?.rungCounts(on: ladder, aggregates.rules, [day])[day]
     }
 
     /// Returns the day on which customers are counted for a period: today for the current period, and otherwise the
@@ -138,16 +158,22 @@ package struct DailyAggregates {
         days.upperBound == aggregates.lastWholeDay ? aggregates.today : days.upperBound
     }
 
+    /// Returns the history that has all of a ladder's moves in `days`, or nil if the ladder's source lacks some.
+    package func changeLog(on index: Int, in days: DayRange) throws(DatabaseFailure) -> HistoryQueries? {
+        guard let log = source(index).log, source(index).covers(days), !archivedLadders.contains(index),
+            try log.isComparable(on: index, aggregates.rules),
+            try log.hasMoves(on: aggregates.rules.ladders[index].source.name, in: days)
+        else { return nil }
+        return log
+    }
+
     /// Returns how many customers made each net move on a ladder, or nil if the stored changes do not cover all of
     /// `days`.
     func moves(on index: Int, in days: DayRange) throws(DatabaseFailure) -> [HistoryStore.Move: Int]? {
+        guard let log = try changeLog(on: index, in: days) else { return nil }
         let ladder = aggregates.rules.ladders[index].source.name
-        guard let history = changeLog, !archivedLadders.contains(index),
-            try history.isComparable(on: index, aggregates.rules),
-            try history.hasMoves(on: ladder, in: days)
-        else { return nil }
-        let (after, until) = try calendar.bounds(of: days)
-        return try history.store.moves(on: ladder, after: after, until: until, of: selection?.members)
+        let (after, until) = try sourceCalendar(index).bounds(of: days)
+        return try log.store.moves(on: ladder, after: after, until: until, of: source(index).selection?.members)
     }
 
     /// Returns true if a window of this many days that ends on `day` begins before the shop's first order.
@@ -161,7 +187,7 @@ package struct DailyAggregates {
         for (bit, window) in aggregates.rules.windows.enumerated() where read >> bit & 1 == 1 {
             if isFilling(window: Int64(window), on: day) { return true }
         }
-        guard let past = try changeLog?.store.reconstruction(), day <= past.lastDay else { return false }
+        guard let past = try source(index).log?.store.reconstruction(), day <= past.lastDay else { return false }
         let opening = aggregates.days.opening
         return (day - opening + 1) * 4 < min(aggregates.today - opening, 365)
     }
@@ -174,36 +200,22 @@ package struct DailyAggregates {
         return lost.names.contains { counts[$0] ?? 0 > 0 }
     }
 
-    /// Returns the last day of the grace period that began with an import, if it overlaps `days`. An import leaves nobody
-    /// waiting for a downgrade, so hardly anybody becomes lost until then, and the churn rate is too low.
-    func endOfImportGrace(overlapping days: DayRange) throws(DatabaseFailure) -> Int64? {
-        guard !aggregates.days.hasArchive, let store = changeLog?.store, let lost = LostRungs(aggregates.rules) else {
-            return nil
-        }
-        let length = aggregates.rules.ladders[lost.index].source.grace / CivilTime.millisecondsPerDay
-        let starts = [try store.reconstruction().map { $0.lastDay + 1 }, try store.lastJumpDay()].compactMap(\.self)
-        return length > 0 ? starts.filter { days.overlaps($0...$0 + length) }.max().map { $0 + length } : nil
-    }
-
-    /// Returns whether the churn rate of `days` is a basis for a comparison.
-    func hasComparableChurn(_ days: DayRange) throws(DatabaseFailure) -> Bool {
-        guard try hasLostCustomers(before: days) else { return false }
-        return try endOfImportGrace(overlapping: days) == nil
-    }
-
     /// Returns each period's churn rate: the share of customers who became lost during the period, out of those who
     /// were not lost at its start. A period that begins or ends within a file gets its share of the whole files' rate.
     func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
-        let wholeFiles = periods.map(try calendar.wholeFiles)
-        let rates = try churnRates(ofWholeFiles: wholeFiles)
+        guard let lost = LostRungs(aggregates.rules) else { return [:] }
+        let wholeFiles = periods.map(try sourceCalendar(lost.index).wholeFiles)
+        let rates = try churnRates(ofWholeFiles: wholeFiles.filter(source(lost.index).covers), lost)
         return zip(periods, wholeFiles).reduce(into: [:]) { shares, pair in
             let (days, whole) = pair
             shares[days] = rates[whole].map { $0 * (Double(days.length) / Double(whole.length)) }
         }
     }
 
-    private func churnRates(ofWholeFiles periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
-        guard let history = changeLog, let lost = LostRungs(aggregates.rules) else { return [:] }
+    private func churnRates(
+        ofWholeFiles periods: [DayRange], _ lost: LostRungs
+    ) throws(DatabaseFailure) -> [DayRange: Double] {
+        guard let history = source(lost.index).log else { return [:] }
         var rates: [DayRange: Double] = [:]
         var counts: [DayRange: Int64] = [:]
         let crossing = HistoryStore.Crossing.arrivals(at: lost)
@@ -212,7 +224,7 @@ package struct DailyAggregates {
             for days in periods {
                 counts[days] = try stored(basis.archived(crossing.key(days.length)), days.upperBound)
             }
-        } else if let selection {
+        } else if let selection = source(lost.index).selection {
             counts = try selection.count(crossing, in: periods)
         } else {
             counts = try history.count(crossing, in: periods, aggregates.rules.zone)
@@ -227,7 +239,7 @@ package struct DailyAggregates {
     /// Returns the number of customers of whom the churn rate of `days` is a share, if they are fewer than half of those
     /// who are not lost at the end. That happens if `days` begin soon after the first order.
     func smallChurnBase(_ days: DayRange, _ lost: LostRungs) throws(DatabaseFailure) -> Int64? {
-        let base = try notLost(lost, on: calendar.wholeFiles(days).lowerBound - 1)
+        let base = try notLost(lost, on: sourceCalendar(lost.index).wholeFiles(days).lowerBound - 1)
         let atEnd = try notLost(lost, on: countingDay(days))
         return base > 0 && 2 * base < atEnd ? base : nil
     }
@@ -240,8 +252,12 @@ package struct DailyAggregates {
     /// are not stored.
     func link(_ query: MovementQuery) throws(DatabaseFailure) -> Link? {
         guard case .range(let days) = query.span, let ladder = query.ladder else { return query.link }
-        if archivedLadders.contains(where: { aggregates.rules.ladders[$0].source.name == ladder }) { return nil }
-        return try changeLog?.hasMoves(on: ladder, in: days) == true ? aggregates.narrowed(query.link) : nil
+        guard let index = aggregates.rules.ladders.firstIndex(where: { $0.source.name == ladder }),
+            try changeLog(on: index, in: days) != nil
+        else { return nil }
+        var query = query
+        query.isRestated = isRestated(index)
+        return aggregates.narrowed(query.link)
     }
 
     /// Returns the request parameters that list the customers who ordered in `days`, or nil if the individual orders

@@ -44,7 +44,7 @@ package struct OrderDays: Sendable {
     let today: Int64
     /// Whether an archive still has the individual orders that the state has rolled up into totals. That is the case
     /// when the data comes from files.
-    let hasArchive: Bool
+    package let hasArchive: Bool
     /// The day of the shop's first order, or tomorrow if it has none. Earlier days are unknown, because there may have
     /// been orders that rfmd never received. `finish` sets it, but a filtered scan uses the whole shop's value instead.
     package var opening: Int64

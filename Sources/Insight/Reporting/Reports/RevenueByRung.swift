@@ -2,6 +2,7 @@
 // because an order moves its customer out of the rungs for lapsed customers, which would then never show any revenue.
 import Engine
 import History
+import Model
 import Rules
 
 package struct RevenueByRung: Sendable {
@@ -23,13 +24,21 @@ package struct RevenueByRung: Sendable {
     }
 
     /// Counts the selected customers of one shard. `formerRungs` has those who have moved since the period began.
-    package init(_ selection: Selection, ladder name: String, days: DayRange, formerRungs: [[UInt8]: String?]) {
+    /// If they come from a restatement, so must the rungs of all others.
+    package init(
+        _ selection: Selection, ladder name: String, days: DayRange, formerRungs: [[UInt8]: String?],
+        restatement: Restatement?
+    ) {
         let (reader, rules) = (selection.reader, selection.reader.query.rules)
         guard let ladder = rules.ladders.firstIndex(where: { $0.source.name == name }) else { return }
         let onlyBuyers = rules.basis(of: ladder) == .buyers
         var moved: [Int: String?] = [:]
         for (id, rung) in formerRungs {
             if let ordinal = id.withUnsafeBytes({ reader.ordinal(of: $0) }) { moved[ordinal] = rung }
+        }
+        func lastRung(of ordinal: Int) -> String? {
+            guard let restatement else { return reader.rung(of: ordinal, on: ladder) }
+            return restatement.rung(of: Digest(of: reader.id(of: ordinal)), on: ladder)
         }
         for ordinal in 0..<reader.customerCount where selection.contains(ordinal) {
             var row = Row(customers: 1)
@@ -42,7 +51,7 @@ package struct RevenueByRung: Sendable {
             reader.forEachOrder(of: ordinal, count)
             // A backfilled first order leaves no change in the history, so the orders decide who is new.
             let isNew = onlyBuyers && firstDay >= days.lowerBound
-            let rung: String? = isNew ? nil : moved[ordinal, default: reader.rung(of: ordinal, on: ladder)]
+            let rung: String? = isNew ? nil : moved[ordinal, default: lastRung(of: ordinal)]
             if rung != nil || row.totals.orders > 0 { rows[rung, default: Row()].add(row) }
         }
     }

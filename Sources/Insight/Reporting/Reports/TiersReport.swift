@@ -20,10 +20,12 @@ package struct TiersReport {
     package func write(to json: JSONWriter) throws(DatabaseFailure) {
         let source = aggregates.rules.ladders[ladder].source
         let moves = try daily.moves(on: ladder, in: period.days)
-        let since = try daily.changeLog?.store.firstDayWithRungCounts(on: source.name)
+        let past = daily.source(ladder)
+        let since = try past.log?.store.firstDayWithRungCounts(on: source.name)
         period.write(firstDay: daily.firstDay, to: json)
         json.string("ladder", source.name)
-        json.string("since", since.map(dayText))
+        json.string("since", since.map { dayText(max($0, past.days.lowerBound)) })
+        json.bool("restated", daily.isRestated(ladder))
         json.bool("filling", try daily.isTooEarlyToCompare(period.days.lowerBound - 1, on: ladder))
         json.array("rungs") {
             for rung in source.rungs.indices { write(rung: rung, of: source, moves, to: json) }
@@ -75,7 +77,8 @@ package struct TiersReport {
             json.string("to", move.to)
             json.number("customers", Int64(count))
             let from: HistoryStore.Origin = move.from.map { .rung($0) } ?? .noRung
-            let query = MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to])
+            var query = MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to])
+            query.isRestated = daily.isRestated(self.ladder)
             json.link(aggregates.narrowed(query.link))
         }
     }
