@@ -19,10 +19,10 @@ import {
   dated,
   heading,
   plainTable,
+  footnote,
   sum,
 } from './ui.js';
 import { amount, trend, ring } from './charts.js';
-import { begun } from './changes.js';
 import { isOpen, reason } from './follow-up.js';
 import { problemNotice, stopWords } from './operations.js';
 import { dayCount, during, period, periodName, periodControl, periodDates } from './periods.js';
@@ -55,53 +55,61 @@ function change({ value, previous, unit, better }) {
   );
 }
 
-// Revenue and the repeat rate come straight from the orders. The other KPIs need the tiers of past days.
-const isOfOrders = k => ['revenue', 'repeat_rate'].includes(k.id);
-const hasComparison = k => k.value !== null && k.previous !== null;
+// A share of only a few of the customers does not stand for the shop.
+const hasValue = k => k.value !== null && !k.small_base;
+const hasComparison = k => hasValue(k) && (k.previous !== null || Boolean(k.like_for_like));
+const kpiName = k => t(`kpi.${k.id}`, { tier: bestName() });
 
 // Says what a tile's arrow compares if the periods have `a` and `b` days.
 function lengthsNote({ id, unit, like_for_like: adjusted }, a, b) {
-  if (!adjusted) return t('was.lengths.unclear', { a, b });
   if (id !== 'repeat_rate') return t('was.lengths', { a, b });
   return t('was.common', { n: Math.min(a, b), x: worth(adjusted.value, unit), before: worth(adjusted.previous, unit) });
 }
 
-// Says why a tile has no comparison.
-function whyUncompared(k, x) {
-  const since = x.since?.[isOfOrders(k) ? 'orders' : 'changes'];
-  if (isOfOrders(k) && x.filter?.omitted.includes('old_orders')) return t('scope.no.history');
-  if (k.value === null || (!k.at && since > x.period.from)) return begun(since);
-  if (k.low_until) return t('was.low', { day: dated(k.low_until) });
-  if (k.withheld) return t('was.withheld');
-  return since > x.comparison[k.at ? 'to' : 'from'] ? t('was.short', { day: dated(since) }) : t('was.none');
+// Announces the next missing tile, or else the next missing comparison.
+function comingNote(kpis) {
+  const awaited = kpis.filter(k => k.expected_on).sort((a, b) => a.expected_on.localeCompare(b.expected_on)),
+    next = awaited.find(k => !hasValue(k)) ?? awaited[0];
+  if (!next) return null;
+  const words = { x: kpiName(next), day: dated(next.expected_on) };
+  return h('p', { class: 'small footnote coming' }, t(hasValue(next) ? 'coming.comparison' : 'coming', words));
 }
 
 function figures(x, q) {
   const best = bestName(),
     was = q.compare === 'year' ? 'was.year' : 'was';
-  const needsAdjusting = k => !k.at && hasComparison(k) && dayCount(x.period) !== dayCount(x.comparison);
+  const needsAdjusting = k => !k.at && dayCount(x.period) !== dayCount(x.comparison);
+  const earlier = ({ at, unit, previous, like_for_like: restated }) =>
+    at && restated
+      ? t('was.qualified', { x: num(restated.value), was: t(was, { x: num(restated.previous) }) })
+      : t(was, { x: worth(previous, unit) });
   const comparison = k => [
     x.filter?.selects_on_behaviour || (needsAdjusting(k) && !k.like_for_like) ? null : change({ ...k, ...k.like_for_like }),
-    h('span', {}, t(was, { x: worth(k.previous, k.unit) })),
+    h('span', {}, earlier(k)),
   ];
   const figure = k => {
     // A list shows customers as they are now, so a count of an earlier day has no link.
-    const isListed = k.value !== null && (x.period.current || !k.at),
+    const isListed = x.period.current || !k.at,
       to = !isListed ? null : k.id === 'revenue_at_risk' ? href('customers', AT_RISK) : behind(k),
       when = k.id === 'revenue_at_risk' && x.risk_horizon_days ? 'after.day' : !x.period.current && 'on.day';
     return h(
       to ? 'a' : 'div',
       { class: 'figure', href: to },
-      h('span', { class: 'figure-name' }, t(`kpi.${k.id}`, { tier: best })),
+      h('span', { class: 'figure-name' }, kpiName(k)),
       h('b', {}, worth(k.value, k.unit)),
-      h('span', { class: 'figure-note' }, hasComparison(k) ? comparison(k) : whyUncompared(k, x)),
-      needsAdjusting(k) && h('span', { class: 'figure-note' }, lengthsNote(k, dayCount(x.period), dayCount(x.comparison))),
-      k.small_base && h('span', { class: 'figure-note' }, t('was.few', { n: k.small_base })),
+      hasComparison(k) && h('span', { class: 'figure-note' }, comparison(k)),
+      !k.at && k.like_for_like && h('span', { class: 'figure-note' }, lengthsNote(k, dayCount(x.period), dayCount(x.comparison))),
       k.at && when && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
-  const shown = x.kpis.filter(k => !FOR_PROGRAMS.includes(k.id) && (best || !['best', 'churn_rate'].includes(k.id)));
-  return h('section', { 'aria-label': t('kpis') }, h('div', { class: 'card figures' }, shown.map(figure)));
+  const offered = x.kpis.filter(k => !FOR_PROGRAMS.includes(k.id) && (best || !['best', 'churn_rate'].includes(k.id))),
+    shown = offered.filter(hasValue);
+  return h(
+    'section',
+    { 'aria-label': t('kpis') },
+    shown.length > 0 && h('div', { class: 'card figures' }, shown.map(figure)),
+    !x.reconstruction?.running && comingNote(offered),
+  );
 }
 
 // The first sentence is the largest real change. Without one, it says what came in.
@@ -128,7 +136,8 @@ function sizes(ladder, x) {
     rows: rungs.map(r => ({
       rung: r.rung,
       count: isLatest ? r.customers : r.customers_at_end,
-      before: isCompared ? r.customers_before : null,
+      // Today's members may include customers in a grace period, whom a restated count leaves out.
+      change: r.customers_at_end - r.customers_before,
       link: isLatest ? behind(r) : null,
     })),
   };
@@ -200,33 +209,36 @@ function tierShares(ladder, x) {
     { head: ladderName(ladder.name), cell: r => covered(r.link, rung(ladder.name, r.rung)) },
     { head: t('ring.share'), num: true, cell: r => h('b', {}, pct(r.count / people)) },
     { head: t('people'), num: true, cell: r => num(r.count) },
-    end.isCompared && { head: t('change'), num: true, cell: r => signed(r.count - r.before) },
+    end.isCompared && { head: t('change'), num: true, cell: r => signed(r.change) },
   ];
   return card(
     { title, note: sizesNote(x, end) + (sum(ladder.rungs, 'prospects') ? t('ring.buyers') : ''), kind: 'tier-shares' },
     ring(ladder.name, end.rows),
     plainTable(title, columns, end.rows),
+    ladder.restated && end.isCompared && footnote(t('restated')),
   );
 }
 
 // Returns the trend's card and its parts of the disclosure.
-function trendParts({ ladder, points, versions, reconstruction }) {
+function trendParts({ ladder, points, versions, reconstruction, restated }) {
   const rungs = ordered(ladder),
-    known = points.filter(p => rungs.some(name => p.customers[name]));
+    counted = points.filter(p => rungs.some(name => p.customers[name])),
+    comparable = counted.filter(p => !p.filling),
+    known = comparable.length < 2 ? counted : comparable;
   if (known.length < 2) return {};
   const title = t('trend', { day: dated(known[0].day, true) }),
     origins = known.map(originOf),
     former = known.findLast(p => p.former_basis),
     filling = known.findLast(p => p.filling),
+    note = filling ? t('trend.filling', { day: dated(filling.day) }) : t(restated ? 'trend.restated' : 'trend.note'),
+    // A restated trend has one set of rules and one method, so only its estimates are marked.
+    drawn = points.slice(points.indexOf(known[0])).map(p => (restated ? { ...p, reconstructed: false } : p)),
     columns = [
       { head: t('day'), cell: p => [dated(p.day), originTag(originOf(p))] },
       ...rungs.map(name => ({ head: rungName(ladder, name), num: true, cell: p => amount(p, name) })),
     ];
   return {
-    chart: card(
-      { title, note: filling ? t('trend.filling', { day: dated(filling.day) }) : t('trend.note'), kind: 'trend' },
-      trend({ ladder, points: points.slice(points.indexOf(known[0])), versions }),
-    ),
+    chart: card({ title, note, kind: 'trend' }, trend({ ladder, points: drawn, versions: restated ? [] : versions })),
     notes: [
       originDetails(reconstruction, origins),
       former && t('trend.former.basis', { day: dated(former.day) }),
@@ -245,9 +257,8 @@ function trendParts({ ladder, points, versions, reconstruction }) {
 const kept = { at: 0 };
 async function past(reconstruction, where) {
   const ladder = names.ladders[0]?.name,
-    key = `${ladder} ${where}`,
-    isChanging =
-      reconstruction?.running || JSON.stringify(reconstruction) !== JSON.stringify(kept.answer?.reconstruction);
+    key = JSON.stringify([ladder, where, reconstruction]),
+    isChanging = reconstruction?.running || kept.answer?.reconstruction?.running;
   if (!ladder || !session.history) return null;
   if (isChanging || Date.now() - kept.at > 600000 || kept.key !== key || kept.names !== names)
     Object.assign(kept, { answer: await ask('trend', { ladder, days: 400, where }), at: Date.now(), key, names });
@@ -288,8 +299,9 @@ export default {
     const { incomplete_customers } = calls,
       open = calls.rows.filter(isOpen);
     const trend = await past(x.reconstruction, where);
-    const lastUpload = uploads?.latest.find(entry => entry.state === 'sent');
-    return { ...x, callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload };
+    const lastUpload = uploads?.latest.find(entry => entry.state === 'sent'),
+      isChanging = trend?.reconstruction?.running;
+    return { ...x, callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload, isChanging };
   },
   figures: x => hasNonBuyers(x) || x.ladders.some(l => sum(l.rungs, 'customers')),
   period(x, { q }) {
@@ -321,7 +333,7 @@ export default {
       x.alerts.length ? alerts(x, q) : null,
       calls && queue(x),
       h('div', { class: 'columns half' }, main && tierShares(main, x), chart),
-      about(nonBuyersNote(x), shiftNotes(x.change), x.kpis.some(k => k.withheld) && t('was.withheld.note'), meanings(x), notes),
+      about(nonBuyersNote(x), shiftNotes(x.change), meanings(x), notes),
     );
   },
 };

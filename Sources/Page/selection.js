@@ -22,8 +22,8 @@ export function chosenName(attribute, chosen) {
 }
 
 /** @type {(q: Object<string, string>) => Object} The filters by moves and order dates, as request parameters. */
-export const moved = ({ moved, on, from, to, ordered, min_orders, first_ordered, split }) => ({
-  ...(moved && { moved, on, from, to }),
+export const moved = ({ moved, on, from, to, restated, ordered, min_orders, first_ordered, split }) => ({
+  ...(moved && { moved, on, from, to, restated }),
   ...(ordered && { ordered, min_orders }),
   first_ordered,
   split,
@@ -73,7 +73,7 @@ export function listFilters(q) {
     ...one('total', t('filter.total'), money),
     ...one('warning', t('warning'), warningName),
     ...one('q', t(hasContacts() ? 'filter.contact' : 'filter.id'), String),
-    ...one('moved', t('filter.moved'), () => move(q), 'on', 'from', 'to'),
+    ...one('moved', t('filter.moved'), () => move(q), 'on', 'from', 'to', 'restated'),
     ...one('first_ordered', t('cohorts.first'), daysName),
     ...one('split', t('orders.kept'), splitName),
     ...one('ordered', t('step.ordered'), () => orderedIn(q), 'min_orders'),

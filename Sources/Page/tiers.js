@@ -39,7 +39,10 @@ import { bounds, originDetails, originOn, originTag, runningNotice } from './rec
 const to = (link, words) => (link ? h('a', { href: link }, words) : words);
 
 // Links to those who moved in the period. The server names the days, as it counted them, in each flow.
-const movers = (x, by) => behind({ moved: { moved: x.flows[0].moved.moved, on: x.ladder, where: x.filter?.where, ...by } });
+function movers(x, by) {
+  const { moved, restated } = x.flows[0].moved;
+  return behind({ moved: { moved, restated, on: x.ladder, where: x.filter?.where, ...by } });
+}
 const origin = x => (x.flows ? originOn(x.reconstruction, bounds(x.period)) : null);
 
 // Which way is up is known for the main ladder, and for any other that declares its ranks.
@@ -59,7 +62,7 @@ function headline(x, days) {
       ? t('tiers.title', { tier, x: pct(spendOf(best) / spend), days })
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
     best.left === null
-      ? begun(x.since) + t('full.stop')
+      ? !x.reconstruction?.running && begun(x.since) + t('full.stop')
       : x.filling
         ? t('tiers.filling')
         : rich('tiers.moved', {
@@ -233,6 +236,7 @@ export default {
         nonBuyersNote(x),
         t('revenue.no.guests'),
         !x.at_start && t('tiers.no.start'),
+        x.restated && t('restated'),
         originDetails(x.reconstruction, [origin(x)]),
       ),
     );

@@ -23,6 +23,7 @@ package struct MonthlyReport {
         let counts: HistoryStore.Counts
         let countsAtStart: HistoryStore.Counts?
         let moves: [HistoryStore.Move: Int]?
+        let isRestated: Bool
     }
 
     let aggregates: CustomerAggregates
@@ -70,10 +71,9 @@ package struct MonthlyReport {
             for (metric, value) in found { values[metric, default: [:]][days] = value }
         }
         values[.churnRate] = try daily.churnRates(months)
-        for days in months.dropLast() where try !daily.hasComparableChurn(days) {
+        for days in months.dropLast() where try !daily.hasLostCustomers(before: days) {
             values[.churnRate]?[days] = nil
         }
-        if try daily.endOfImportGrace(overlapping: period.days) != nil { values[.churnRate] = nil }
         for index in aggregates.ladders.indices { ladders.append(try ladder(index, daily)) }
     }
 
@@ -117,7 +117,7 @@ package struct MonthlyReport {
             source: source, day: day,
             counts: atEnd ?? aggregates.counts(index),
             countsAtStart: isComparable ? try daily.rungCounts(on: index, start) : nil,
-            moves: try daily.moves(on: index, in: period.days))
+            moves: try daily.moves(on: index, in: period.days), isRestated: atEnd != nil && daily.isRestated(index))
     }
 }
 

@@ -278,7 +278,8 @@ package struct MonthlyReportPage {
             }
         }
         let moves = words.pick("Largest moves: ", "主要变动：") + largest.prefix(4).joined(separator: words.pick("; ", "；"))
-        let content = [Markup.table(headings, rows)] + (largest.isEmpty ? [] : [.note(moves)])
+        var content = [Markup.table(headings, rows)] + (largest.isEmpty ? [] : [.note(moves)])
+        if ladder.isRestated { content.append(.note(words.pageText("restated"))) }
         let marker = mark(report.origin(of: days))
         return
             "<div class=\"block\"><h3>\(words.ladder(source.name))\(marker)</h3>\n\(content)\(revenue(on: source))</div>\n"

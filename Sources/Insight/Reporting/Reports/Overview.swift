@@ -40,10 +40,12 @@ package struct Overview {
         var isFilling = false
         /// Whether a value that covers the whole period grows in proportion to its days.
         var isSum = true
-        /// The day up to which an import's grace period makes the value too low.
-        var lowUntil: Int64?
         /// The number of customers of whom the value is a share, if they are too few to stand for the shop.
         var smallBase: Int64?
+        /// A rung's present members, if they are not as many as `values` has restated for today.
+        var members: Double?
+        /// The day from which the value, or else its comparison, is expected to be known.
+        var expectedOn: Int64?
     }
 
     private var aggregates: CustomerAggregates { daily.aggregates }
@@ -87,6 +89,7 @@ package struct Overview {
         }
         json.objects("ladders", aggregates.rules.ladders.enumerated()) { index, ladder in
             json.string("name", ladder.source.name)
+            json.bool("restated", daily.isRestated(index))
             json.array("rungs") { write(index, counts[index].before, counts[index].atEnd, to: json) }
         }
         json.bool("former_basis", !daily.archivedLadders.isEmpty)
@@ -127,9 +130,13 @@ package struct Overview {
             return values
         }
         let at = daily.countingDay(period.days)
+        let expected = ExpectedDays(daily: daily, period: period, comparison: comparison)
+        let ordersComparedOn = try expected.comparisonOfOrders()
         let revenue = try values { days in daily.revenue(days).map { Double($0) } }
         var kpis = [
-            KPI(id: "revenue", unit: .money, better: "up", values: revenue, link: daily.link(orderedIn: period.days))
+            KPI(
+                id: "revenue", unit: .money, better: "up", values: revenue, link: daily.link(orderedIn: period.days),
+                expectedOn: ordersComparedOn)
         ]
         if let top = TopRung(aggregates.rules) {
             let best = try values { days throws(DatabaseFailure) in
@@ -137,25 +144,31 @@ package struct Overview {
             }
             // A rule can only select the customers who are on the rung today.
             let condition = period.isCurrent ? aggregates.members(of: top.name, on: 0) : nil
+            let members = Double(aggregates.counts(0)[top.name] ?? 0)
             kpis.append(
                 KPI(
                     id: "best", unit: .count, better: "up", at: at, values: best, condition: condition,
-                    isFilling: try daily.isTooEarlyToCompare(compared.upperBound, on: 0)))
+                    isFilling: try daily.isTooEarlyToCompare(compared.upperBound, on: 0),
+                    members: period.isCurrent && members != best[period.days] ? members : nil,
+                    expectedOn: try expected.comparisonOfTopRung()))
         }
         var repeatRates = try values { days throws(DatabaseFailure) in try daily.repeatRate(days, period.kind) }
         for days in [common.days, common.earlier] { repeatRates[days] = try daily.repeatRate(days, period.kind) }
         kpis.append(
             KPI(
                 id: "repeat_rate", unit: .share, better: "up", values: repeatRates,
-                link: daily.link(orderedIn: period.days, minOrders: 2), isSum: false))
+                link: daily.link(orderedIn: period.days, minOrders: 2), isSum: false, expectedOn: ordersComparedOn))
         if let lost = LostRungs(aggregates.rules) {
-            let lowUntil = try daily.endOfImportGrace(overlapping: period.days)
+            let rates = try daily.churnRates(ranges)
+            let smallBase = try daily.smallChurnBase(period.days, lost)
+            let hasRate = rates[period.days] != nil && smallBase == nil
+            let expectedOn = try hasRate ? expected.comparisonOfChurn(lost) : expected.churnRate(lost)
             kpis.append(
                 KPI(
-                    id: "churn_rate", unit: .share, better: "down", values: try daily.churnRates(ranges),
+                    id: "churn_rate", unit: .share, better: "down", values: rates,
                     link: try daily.link(lost.arrivals(in: period.days)),
-                    isFilling: try !daily.hasComparableChurn(compared) || lowUntil != nil, lowUntil: lowUntil,
-                    smallBase: try daily.smallChurnBase(period.days, lost)))
+                    isFilling: try !daily.hasLostCustomers(before: compared), smallBase: smallBase,
+                    expectedOn: expectedOn))
         }
         let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(daily.countingDay(days)) }
         kpis.append(KPI(id: "value_at_risk", unit: .money, better: "down", at: at, values: atRisk))
@@ -170,14 +183,25 @@ package struct Overview {
                 try daily.revenueAtRisk(daily.countingDay(days), horizon: horizon)
             }
             kpis.append(
-                KPI(id: "revenue_at_risk", unit: .money, better: "down", at: at, values: ofAll, isFilling: isFilling))
+                KPI(
+                    id: "revenue_at_risk", unit: .money, better: "down", at: at, values: ofAll, isFilling: isFilling,
+                    expectedOn: try expected.comparisonOfRevenueAtRisk(horizon: horizon)))
         }
         return kpis
     }
 
+    /// Returns the two values to compare, if the KPI's own differ in their method or in their number of days.
+    private func likeForLike(_ kpi: KPI, _ compared: DayRange) -> (now: Double, before: Double)? {
+        if kpi.isFilling { return nil }
+        if kpi.members != nil, let now = kpi.values[period.days], let before = kpi.values[compared] {
+            return (now, before)
+        }
+        let periods = PeriodPair(period.days, earlier: compared)
+        return periods.differsInLength && kpi.at == nil ? periods.likeForLike(kpi.values, isSum: kpi.isSum) : nil
+    }
+
     private func write(_ kpi: KPI, _ compared: DayRange, _ series: [DayRange], to json: JSONWriter) {
         let digits = kpi.unit == .money ? aggregates.rules.currencyExponent : 0
-        let periods = PeriodPair(period.days, earlier: compared)
         func write(_ key: String?, _ value: Double?) {
             if kpi.unit == .share { return json.ratio(key, value) }
             json.decimal(key, value.map { Int128($0.rounded()) }, digits: digits)
@@ -187,11 +211,9 @@ package struct Overview {
             json.string("unit", kpi.unit.rawValue)
             json.string("better", kpi.better)
             json.string("at", kpi.at.map(dayText))
-            write("value", kpi.values[period.days])
-            write("previous", kpi.isFilling ? nil : kpi.values[compared])
-            if periods.differsInLength, kpi.at == nil, !kpi.isFilling,
-                let (now, before) = periods.likeForLike(kpi.values, isSum: kpi.isSum)
-            {
+            write("value", kpi.members ?? kpi.values[period.days])
+            write("previous", kpi.isFilling || kpi.members != nil ? nil : kpi.values[compared])
+            if let (now, before) = likeForLike(kpi, compared) {
                 json.object("like_for_like") {
                     write("value", now)
                     write("previous", before)
@@ -199,7 +221,8 @@ package struct Overview {
             } else {
                 json.string("like_for_like", nil)
             }
-            json.string("low_until", kpi.lowUntil.map(dayText))
+            json.string("expected_on", kpi.expectedOn.map(dayText))
+            json.string("low_until", nil)
             json.number("small_base", kpi.smallBase)
             json.bool("withheld", kpi.isFilling && kpi.values[compared] != nil)
             json.array("series") { for days in series { write(nil, kpi.values[days]) } }
