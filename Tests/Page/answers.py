@@ -170,6 +170,9 @@ def answer(path: str, query: Query, told: Answer | None, name: str | None, state
     if path not in ANSWERS:
         raise Refused(404, "not found")
     whole = {**shared(state), **ANSWERS[path](query, state)}
+    if state == "young" and "kpis" in whole:
+        awaited = {"expected_on": instant(NOW + 28 * DAY)[:10]}
+        whole["kpis"] = [kpi | awaited if kpi["id"] == "churn_rate" else kpi for kpi in whole["kpis"]]
     return without_model(whole) if state in ("young", "bare") else whole
 
 

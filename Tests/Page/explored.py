@@ -53,7 +53,7 @@ def check_overview(visit: Visit, orders: Orders) -> None:
     fall = 1 - sum(order[2] for order in now) / sum(order[2] for order in before)
     headline = visit.open("overview", ".trend .plot").text("h1")
     expect(f"region “{FALLEN}” (−{fall:.0%})" in headline, f"a fall of {fall:.0%} is headed {headline!r}")
-    expect("Too early to compare" in visit.text(".figure:nth-child(2)"), "a window that was filling is compared")
+    expect("was" not in visit.text(".figure:nth-child(2)"), "a window that was filling is compared")
     expect(count(visit.text(".figure:has-text('Revenue at risk') b")) > 0, "no revenue is at risk")
     fits_two_screens(visit)
     visit.page.locator("h1 a").first.click()

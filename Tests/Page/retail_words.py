@@ -44,16 +44,22 @@ def customer_page(visit: Visit, customer: dict) -> str:
     return visit.unfold().text()
 
 
-def check_overview(visit: Visit, first_month_buyers: int) -> None:
-    """The trend is as cautious as the tile, and the churn rate of 2011 admits that it has only December's buyers."""
+def check_overview(visit: Visit, shop: Shop, first_month_buyers: int) -> None:
+    """The trend is as cautious as the tile, and 2011 has no churn rate, which would count only December's buyers."""
     visit.open("overview", ".trend .plot")
-    expect_text(visit, ".figure:nth-child(2)", "Too early to compare")
-    expect_text(visit, ".trend", "do not compare dates up to")
+    expect("was" not in visit.text(".figure:nth-child(2)"), "a window that was filling is compared")
+    expect_text(visit, ".coming", "The next comparison will appear around")
+    comparable = sum(not point["filling"] for point in json.loads(response(shop, "trend?days=400"))["points"])
+    if comparable < 2:
+        expect_text(visit, ".trend", "do not compare dates up to")
+    else:
+        expect(visit.page.locator(".about tbody tr").count() == comparable, "the trend has days that were filling")
     visit.open("overview?period=year").answered("period=year")
-    tile = visit.text(".figure:has-text('Churn rate')")
-    base = re.search(r"only the (\d+) customers", tile)
+    expect("Churn rate" not in visit.text(".figures"), "December's buyers stand for the shop")
+    kpis = json.loads(response(shop, "overview?period=year"))["kpis"]
+    base = next(kpi["small_base"] for kpi in kpis if kpi["id"] == "churn_rate")
     # An order that was refunded in full makes nobody a buyer.
-    expect(base and 0.97 * first_month_buyers <= int(base[1]) <= first_month_buyers, f"{first_month_buyers}: {tile!r}")
+    expect(base and 0.97 * first_month_buyers <= base <= first_month_buyers, f"{first_month_buyers}: {base}")
 
 
 def check_potential(visit: Visit, shop: Shop) -> None:
@@ -114,7 +120,7 @@ def download_report(visit: Visit) -> str:
 
 def check_words(visit: Visit, shop: Shop, first_month_buyers: int) -> None:
     await_past(shop)
-    check_overview(visit, first_month_buyers)
+    check_overview(visit, shop, first_month_buyers)
     check_potential(visit, shop)
     check_customers(visit, shop)
     check_calls(visit)

@@ -2,7 +2,7 @@
 
 import re
 
-from see_risks import alter
+from see_risks import alter, expect_text
 from visit import Place, Visit, expect
 
 
@@ -101,6 +101,39 @@ def own_the_chinese_headline_names_the_field_first(place: Place) -> None:
         expect(text.endswith("25%，门店“34280”（−67%）尤为明显。"), f"the headline is {text!r}")
 
 
+def see_no_tile_apologises(place: Place, state: str = "") -> None:
+    """Each tile has a figure, and its notes only compare or date it."""
+    with Visit(place, state=state) as visit:
+        page = visit.open("overview", ".figure").page
+        expect("–" not in page.locator(".figure b").all_inner_texts(), "a tile has no figure")
+        for note in page.locator(".figure-note").all_inner_texts():
+            expect(re.search(r"was \S*\d|^For the|^As of", note), f"a tile says {note!r}")
+
+
+def own_no_tile_apologises_in_a_young_shop(place: Place) -> None:
+    see_no_tile_apologises(place, "young")
+
+
+def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
+    """Customers in a grace period are members, but no growth. A list of moves comes from the same past as its count."""
+
+    def restate(answer: dict) -> None:
+        answer["kpis"][1].update(value=631, previous=None, like_for_like={"value": 492, "previous": 453})
+        answer["ladders"][0]["restated"] = True
+        answer["ladders"][0]["rungs"][0].update(customers=631, customers_at_end=492, customers_before=453)
+
+    with Visit(place) as visit:
+        alter(visit, "overview", restate)
+        alter(visit, "tiers", lambda x: [flow["moved"].update(restated="true") for flow in x["flows"]])
+        visit.open("overview", ".tier-shares")
+        expect_text(visit, ".tier-shares", "631", "+39", "today’s rules")
+        expect_text(visit, ".figure:nth-child(2)", "631", "8.6%", "492 meeting the rule, was 453")
+        visit.open("tiers", ".rungs")
+        with visit.page.expect_request(re.compile(r"/v1/customers\?.*restated=true")):
+            visit.page.locator(".lead a").first.click()
+        visit.page.unroute_all(behavior="ignoreErrors")
+
+
 def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
     """A longer period is no growth, and a selection on behaviour gets no verdict."""
     flat = {"value": 3000, "previous": 2800, "like_for_like": {"value": 3000, "previous": 3000}}
@@ -113,7 +146,7 @@ def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
         flat["like_for_like"] = None
         visit.open("overview?case=0").answered("case=0")
         words = visit.text(".figure:first-child")
-        expect("Not compared" in words and "%" not in words, f"the tile says {words!r}")
+        expect("was" in words and "days" not in words and "%" not in words, f"the tile says {words!r}")
         selection["selects_on_behaviour"] = True
         visit.open("overview?case=1").answered("case=1")
         expect("selected by what they did" in visit.text(".lead"), "the lead does not explain the missing verdict")

@@ -66,20 +66,21 @@ def own_a_past_month(place: Place) -> None:
 
 
 def own_an_unknown_past_is_explained(place: Place) -> None:
-    """A tile says why it has no comparison, and a link says that the moves of its days are not known."""
+    """One sentence says when a comparison will come, and a link says that the moves of its days are not known."""
     first = str(TODAY - 100 * ONE_DAY)
 
     def shorten(answer: Answer) -> None:
         answer["since"] = {"orders": first, "changes": None}
         for kpi in answer["kpis"]:
             kpi["previous"] = None
+        answer["kpis"][0]["expected_on"] = str(TODAY + 9 * ONE_DAY)
+        answer["kpis"][1]["expected_on"] = str(TODAY + ONE_DAY)
 
     problem = {"title": "invalid parameter", "parameter": "moved"}
     with Visit(place) as visit:
         alter(visit, "overview", shorten)
         page = visit.open("overview?compare=year").page
-        expect_text(visit, ".figure", f"Not compared: the history begins on {short(first)}")
-        expect_text(visit, ".figure:nth-child(2)", "No earlier figure")
+        expect_text(visit, ".coming", f"The next comparison will appear around {short(str(TODAY + ONE_DAY))}")
         page.route("**/v1/customers?*", lambda route: route.fulfill(status=400, json=problem))
         problem["moves_since"] = None
         page.click(".figure:has-text('Churn rate')")

@@ -123,6 +123,9 @@ def see_reconstructed_days(place: Place) -> None:
         if len(points) < 2:
             expect(not visit.page.locator(".trend").count(), "an empty trend is drawn")
             return
+        comparable = [point for point in points if not point.get("filling")]
+        if len(comparable) >= 2:
+            points = comparable
         for origin, key in ((".origin", "reconstructed"), (".estimated", "estimated")):
             found = visit.page.locator(f".about tbody {origin}").count()
             expect(found == sum(point[key] for point in points), f"{found} points are {key}")
@@ -275,5 +278,5 @@ def own_ten_days_of_files(place: Place) -> None:
         expect_text(visit, ".about", "Earlier orders are unknown")
         expect_text(visit, ".alerts", "between Dec 1 and Dec 10, 2010")
         expect("compared with" not in visit.text(".period-dates"), "an empty comparison is named")
-        expect("No comparison" not in visit.text(".figure:has-text('Revenue at risk')"), "a comparison is promised")
+        expect(not visit.page.locator(".coming").count(), "a comparison is promised")
         visit.quiet()
