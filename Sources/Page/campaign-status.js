@@ -120,7 +120,7 @@ export function statusNotes({ status, startedAt, skipped, selection, phases: [cu
   return [
     status === 'scheduled' &&
       h('p', {}, t('campaign.scheduled', { day: day(startedAt), time: clock(startedAt), zone: names.zone })),
-    current?.waiting > 0 && !current.measured && h('p', {}, t('campaign.waiting', { n: current.waiting })),
+    current?.waiting > 0 && h('p', {}, t('campaign.waiting', { n: current.waiting })),
     ['running', 'waiting', 'unconfirmed'].includes(status) && quietNotice(quietUntil),
     ['sending', 'stopped', 'unconfirmed', 'unsent'].includes(status) &&
       h('p', {}, t(`campaign.status.${status}.text`, counts), link),

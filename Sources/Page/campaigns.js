@@ -68,10 +68,9 @@ function nextResult(time) {
 }
 
 /** @type {(campaign: Campaign) => HTMLElement} How far the measuring is. */
-function progress({ entered, measured, waiting, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
+function progress({ entered, measured, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
   const words = paragraph(
     t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n }) }),
-    measured && waiting && t('campaign.waiting', { n: waiting }),
     unmeasurable && t('campaign.unmeasurable', { n: unmeasurable }),
     shared && t('campaign.shared', { n: shared }),
     next && nextResult(next),

@@ -2,8 +2,11 @@
 // customers would have entered it, and how it appears in the rules report. Also checks that playbooks do not change the
 // segment history that is reconstructed from the orders.
 import Codec
+import Engine
 import History
+import Model
 import Rules
+import ShopSupport
 import Testing
 
 @testable import Cockpit
@@ -20,6 +23,38 @@ import Testing
 
     private func whatIf(_ candidate: Version) throws -> TestShop.JSON {
         try NamedShop.make(candidate: candidate).json("/v1/whatif", post: "{}").object("reach")
+    }
+
+    /// Three customers ordered 12 days ago and were warned 2 days ago. Their wait ends on their 15th day of silence.
+    private func waiting(when condition: String? = nil, hasEarlierOrder: Bool = false) throws -> Double? {
+        var version = Version.shop(warnings: [WarningSource(name: "quiet", severity: .low, rule: "recency >= 10")])
+        var playbook = PlaybookSource(name: "win_back", trigger: .warning("quiet"))
+        (playbook.condition, playbook.wait) = (condition, 5 * TestShop.day)
+        version.playbooks = [playbook]
+        let engine = try version.makeEngine()
+        func order(_ customer: String, daysAgo: Int64, amount: Int64) {
+            let time = CampaignShop.time(daysAgo: daysAgo)
+            engine.settle(at: time)
+            #expect(
+                engine.send(.purchase, customer, id: "\(customer)\(daysAgo)", at: time, amount: amount) == .accepted)
+        }
+        if hasEarlierOrder { order("ann", daysAgo: 30, amount: 1_000) }
+        order("ann", daysAgo: 12, amount: 9_000)
+        for customer in ["bo", "cy"] { order(customer, daysAgo: 12, amount: 1_000) }
+        engine.settle(at: TestShop.now)
+        return try CampaignShop(TestShop([engine], version)).listed().first?.number("waiting")
+    }
+
+    @Test func onlyTheAudienceIsWaiting() throws {
+        #expect(try waiting() == 3)
+        #expect(try waiting(when: "spend_total >= 50") == 1)
+        #expect(try waiting(when: "recency >= 14") == 3)
+        #expect(try waiting(when: "recency < 14") == 0)
+    }
+
+    /// Ann entered 15 days ago, and may enter again only after 30 days.
+    @Test func aCustomerWhoEnteredRecentlyIsNotWaiting() throws {
+        #expect(try waiting(hasEarlierOrder: true) == 2)
     }
 
     /// "007" triggers the warning three times, and the customer with the long id triggers it once. Both have opted out

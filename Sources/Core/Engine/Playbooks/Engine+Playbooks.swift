@@ -312,7 +312,7 @@ private struct PlaybookPass {
         engine.released.mayBeRepeated(entry, at: now) && entry.time > max(lastOrder, state.inheritedUntil ?? .min)
     }
 
-    private func reasonToSkip(_ playbook: Playbook) -> PlaybookReason? {
+    func reasonToSkip(_ playbook: Playbook) -> PlaybookReason? {
         let (source, rules) = (playbook.source, engine.rules)
         if !meetsCondition(playbook) { return .condition }
         if !mayContact(playbook) { return .consent }
@@ -399,6 +399,22 @@ extension CustomerReader {
     package func isCapped(_ ordinal: Int, for playbook: PlaybookSource, at time: Int64) -> Bool {
         let entries = engine.released.counting(playbooks(of: ordinal), for: playbook)
         return engine.rules.contact.isCapped(after: entries, at: time)
+    }
+
+    /// Returns true if nothing that is known now would make the playbook skip the customer at the end of `wait`.
+    package func wouldEnter(_ ordinal: Int, after wait: PlaybookState.Step) -> Bool {
+        guard let playbook = engine.rules.playbooks.first(where: { $0.source.name == wait.playbook }) else {
+            return false
+        }
+        let now = timestamp
+        defer { setTime(at: now) }
+        // A condition such as `recency >= 14` may come true only during the wait.
+        setTime(at: max(now, wait.since + playbook.source.wait))
+        let features = features(ordinal)
+        let decision = Engine.Decision(ordinal, features, at: max(clock, wait.until), cause: .deadline, mute: .none)
+        var pass = PlaybookPass(engine: engine, features: features, decision: decision, state: playbooks(of: ordinal))
+        pass.forgetExpired()
+        return pass.reasonToSkip(playbook) == nil
     }
 
     /// Returns a customer's past playbook entries, waits and actions. The result may include actions that have since

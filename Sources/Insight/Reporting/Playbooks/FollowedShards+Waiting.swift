@@ -1,4 +1,4 @@
-// Counts, by playbook, the customers whose trigger has fired and who have not entered yet.
+// Counts, by playbook, the customers whose trigger has fired and who are expected to enter.
 import Codec
 import Engine
 import Worker
@@ -9,7 +9,8 @@ extension FollowedShards {
             if shard.version.playbooks.isEmpty { return [:] }
             let reader = CustomerReader(shard.engine)
             return (0..<reader.customerCount).reduce(into: [:]) { counts, ordinal in
-                for step in reader.playbooks(of: ordinal).steps where !step.isAction {
+                for step in reader.playbooks(of: ordinal).steps
+                where !step.isAction && reader.wouldEnter(ordinal, after: step) {
                     counts[step.playbook, default: 0] += 1
                 }
             }
