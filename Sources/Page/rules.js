@@ -83,14 +83,9 @@ function withNumber(rule, i, x) {
   return rule.slice(0, start) + x + rule.slice(start + value.length);
 }
 
-/** @type {(rule: Object) => HTMLElement} Only the first of a rule's cases is spelt out. The editor has them all. */
-function summary({ expression, unless }) {
-  const words = expression === null ? h('span', {}, t('rules.rest')) : inWords(expression, true),
-    others = [...words.querySelectorAll(':scope > .or')].slice(1),
-    more = others.length > 0 && h('span', { class: 'tag' }, t('rules.cases', { n: others.length }));
-  for (const other of others) other.remove();
-  return h('p', { class: 'sentence' }, words, expression && unless, ' ', more);
-}
+/** @type {(rule: Object) => HTMLElement} */
+const summary = ({ expression, unless }) =>
+  h('p', { class: 'sentence' }, expression === null ? t('rules.rest') : [inWords(expression, true), unless]);
 
 // Changes one rule: by a number in its words, or as it is written.
 function editor(rule, change, apply) {
