@@ -177,13 +177,14 @@ def own_words_of_a_fallen_chance_have_one_field(place: Place) -> None:
             expect(source == wanted, f"{entered} gives {source}")
 
 
-def own_words_of_a_warning_lead_with_its_first_case(place: Place) -> None:
-    """The other cases are only counted. A monthly buyer's days set the factor: 3 days and twice their gap are 63 days."""
+def own_words_of_a_warning_name_every_case(place: Place) -> None:
+    """A monthly buyer's days set the factor: 3 days and twice their gap are 63 days."""
     rule = "since_order > 1.1 * usual_gap + 3d && orders_total >= 6 || recency > 200 || idle > 300d"
     with Visit(place) as visit:
         alter(visit, "rules", lambda rules: rules["ladders"][0]["rungs"][0].update(expression=rule))
         words = " ".join(visit.open("rules").text(".sentence").split())
-        expect(words == "Later than usual for them and at least 6 orders in total + 2 other cases", words)
+        others = "or no order for over 200 days or no activity for over 300 days"
+        expect(words == f"Later than usual for them and at least 6 orders in total {others}", words)
         fields = open_editor(visit)
         expect([one.input_value() for one in fields.all()] == ["36", "6", "200", "300"], "a case has no fields")
         fields.first.fill("63")

@@ -148,7 +148,7 @@ def own_a_tier_says_what_else_decides(place: Place) -> None:
         alter(visit, "rules/preview", delay_preview)
         expect_text(
             visit.open("rules", ".rules"), ".rules > li:nth-child(2)",
-            "Under 70 days since the last order, unless they qualify for High value", "including 483 kept for now")
+            "Under 70 days since the last order (unless they qualify for High value)", "including 483 kept for now")
         expect_text(visit, ".kept", "grace period of 30 days", "182 downgrades are pending", "their tier: 300 today")
         visit.page.click(".about > summary")
         expect_text(
