@@ -202,13 +202,26 @@ export function remainder(where, sent) {
   return where.startsWith(`(${sent}) && `) ? where.slice(sent.length + 6) : null;
 }
 
+/** @type {() => (Object | undefined)} The ladder that decides who counts as lost. */
+export const lostLadder = () => names.ladders.find(l => l.rungs.some(r => r.lost));
+
+/**
+ * A warning stays open after a customer is lost. Its filter leaves those customers out, unless a lost rung is chosen too.
+ * @type {(q: Object<string, string>) => string[]} The conditions that do so.
+ */
+export function notLost(q) {
+  if (names.ladders.some(l => l.rungs.some(r => r.lost && r.name === q[`in.${l.name}`]))) return [];
+  const ladder = lostLadder();
+  return ladder?.rungs.filter(r => r.lost).map(r => `!(${ladder.name} == "${r.name}")`) ?? [];
+}
+
 // Only names that the configuration has, and numbers, become part of a rule. One that somebody wrote himself is joined to them
 // as it is; `shift` is where it begins.
 export function filter(q) {
   const parts = [scope(q)].filter(Boolean);
   for (const { name, rungs } of names.ladders)
     if (rungs.some(r => r.name === q[`in.${name}`])) parts.push(`${name} == "${q[`in.${name}`]}"`);
-  if (names.warnings.some(w => w.name === q.warning)) parts.push(`warned("${q.warning}")`);
+  if (names.warnings.some(w => w.name === q.warning)) parts.push(`warned("${q.warning}")`, ...notLost(q));
   if (/^\d{1,5}$/.test(q.silent)) parts.push(`recency >= ${q.silent}`);
   if (/^\d{1,12}(\.\d{1,2})?$/.test(q.spent)) parts.push(`spend(${days()}d) >= ${q.spent}`);
   if (/^\d{1,12}(\.\d{1,2})?$/.test(q.total)) parts.push(`spend_total >= ${q.total}`);

@@ -1,5 +1,5 @@
 // How are we doing, and what needs us now?
-import { names, session, ask, href, behind, isDemo, mayUpload, scope } from './api.js';
+import { names, session, ask, href, behind, isDemo, lostLadder, mayUpload, scope } from './api.js';
 import {
   h,
   t,
@@ -267,7 +267,7 @@ async function past(reconstruction, where) {
 
 // Names the rungs that the churn rate counts, because several ladders may have their own idea of a lost customer.
 function lostRungs() {
-  const ladder = names.ladders.find(l => l.rungs.some(r => r.lost)),
+  const ladder = lostLadder(),
     lost = ladder?.rungs.filter(r => r.lost).map(r => rungName(ladder.name, r.name));
   return ladder && t('meaning.lost', { ladder: ladderName(ladder.name), rungs: lost.join(t('comma')) });
 }

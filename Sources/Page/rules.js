@@ -332,14 +332,15 @@ export default {
     };
     const entry = (rule, head) => {
       const one = isEditing && rule.expression !== null && editor(rule, change, apply),
-        count = h('a', { href: behind(rule) }, t('n.customers', { n: rule.customers })),
+        lost = rule.lost_customers ?? 0,
+        count = h('a', { href: behind(rule) }, t('n.customers', { n: rule.customers - lost })),
         kept = !isEditing && keptCount(rule.kept) > 0 && h('small', {}, t('kept.count', { n: keptCount(rule.kept) }));
       if (one) editors.push(one);
       return h(
         'li',
         {},
         h('div', { class: 'rule-head' }, h('h3', {}, head(rule)), isEditing && ruleButton(x.edits, rule), count),
-        one ? one.node : h('div', { class: 'rule-body' }, summary(rule), kept),
+        one ? one.node : h('div', { class: 'rule-body' }, summary(rule), kept, lost > 0 && h('small', {}, t('rules.lost', { n: lost }))),
       );
     };
     const rules = rulesOf(x),

@@ -1,5 +1,5 @@
 // What a view is narrowed to: the filters of its URL in words, and the values that there are to choose from.
-import { names, ask, scope, scopeKeys, spellings, days, hasContacts } from './api.js';
+import { names, ask, scope, scopeKeys, spellings, days, hasContacts, notLost } from './api.js';
 import { h, t, icon, tagName, ladderName, money, rungName, warningName } from './ui.js';
 import { groupingName, groupName } from './labels.js';
 import { grouped } from './regions.js';
@@ -71,7 +71,7 @@ export function listFilters(q) {
     ...one('silent', t('filter.silent'), n => t('n.days', { n: +n })),
     ...one('spent', t('filter.spent', { n: days() }), money),
     ...one('total', t('filter.total'), money),
-    ...one('warning', t('warning'), warningName),
+    ...one('warning', t('warning'), name => warningName(name) + (notLost(q).length ? t('filter.not.lost') : '')),
     ...one('q', t(hasContacts() ? 'filter.contact' : 'filter.id'), String),
     ...one('moved', t('filter.moved'), () => move(q), 'on', 'from', 'to', 'restated'),
     ...one('first_ordered', t('cohorts.first'), daysName),

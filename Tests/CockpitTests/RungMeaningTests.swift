@@ -74,6 +74,16 @@ import Testing
         #expect(kept.map { $0.string("grace_until") } == [nil, "2026-03-02T00:00:00.000Z", nil])
     }
 
+    @Test func aWarningSaysHowManyOfItsCustomersAreLost() throws {
+        let rungs: [LadderSource.Rung] = [.init(name: "lost", rule: "recency >= 90"), .init(name: "rest", rule: nil)]
+        let shop = try TestShop(
+            ["ann": [(5, 1)], "bo": [(40, 1)], "cy": [(100, 1)], "di": [(380, 1)]],
+            ladders: [LadderSource(name: "tier", rungs: rungs)],
+            warnings: [WarningSource(name: "quiet", severity: .low, rule: "recency >= 30")])
+        let warning = try #require(try shop.json("/v1/rules").objects("warnings").first)
+        #expect(warning.number("customers") == 3 && warning.number("lost_customers") == 2)
+    }
+
     @Test func aRefundedOrderKeepsACustomerByTheHold() throws {
         let rungs: [LadderSource.Rung] = [.init(name: "recent", rule: "recency < 30"), .init(name: "old", rule: nil)]
         let shop = try TestShop(

@@ -3,7 +3,7 @@
 import collections
 
 from customers import LADDERS, NOW, RUNGS, WARNINGS, Customer, instant
-from risks import meaning
+from risks import LOST, meaning
 from rules import DAY, Problem, Rule
 from shop import Answer, Refused, Shop
 
@@ -17,6 +17,7 @@ def rules(shop: Shop) -> Answer:
     """What each rung and warning means, and whom it holds."""
     sizes = {ladder: collections.Counter(c.today.rung(ladder) for c in shop.customers) for ladder in LADDERS}
     warned = collections.Counter(name for c in shop.customers for name in c.today.warnings)
+    lost = [c for c in shop.customers if c.today.rung(next(iter(LADDERS))) in LOST]
     return {
         "version": "0a1b2c3d4e5f",
         "since": instant(NOW - 66 * DAY),
@@ -51,6 +52,7 @@ def rules(shop: Shop) -> Answer:
                 "severity": severity,
                 "expression": rule,
                 "customers": warned[name],
+                "lost_customers": sum(name in c.today.warnings for c in lost),
                 "where": f'warned("{name}")',
             }
             for name, (severity, rule) in WARNINGS.items()

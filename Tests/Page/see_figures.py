@@ -23,6 +23,21 @@ def leads(visit: Visit, selector: str, wanted: int) -> None:
     there.close()
 
 
+def own_warning_filter_leaves_out_lost_customers(place: Place) -> None:
+    """It says so, both counts in Rules match their lists, and choosing the tier brings the lost back."""
+    link = ".rule-head a[href*='warning=overdue']"
+    with Visit(place) as visit:
+        visit.open("customers?warning=overdue", "main tbody")
+        expect("Lost" not in visit.text("main tbody"), "a lost customer is listed")
+        expect("Overdue, without lost customers" in visit.text("body"), "the filter does not say whom it omits")
+        visit.open("rules", link).picture("rules-lost")
+        leads(visit, link, count(visit.text(link)))
+        lost = count(visit.text(f"li:has({link}) .rule-body > small"))
+        visit.open("customers?warning=overdue&in.tier=lost", "main tbody .person")
+        expect(count(visit.text("h1")) == lost > 0, f"Rules counts {lost} lost, and the list {visit.text('h1')}")
+        expect("without lost" not in visit.text("body"), "the filter claims to omit the lost")
+
+
 def see_the_customers_behind_the_figures(place: Place) -> None:
     """Each figure is a link, also into a new tab."""
     with Visit(place) as visit:

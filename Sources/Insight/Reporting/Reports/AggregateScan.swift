@@ -178,6 +178,7 @@ extension CustomerAggregates {
             if features.openWarnings != 0 {
                 for warning in warnings.indices where features.openWarnings & 1 << UInt32(warning) != 0 {
                     warnings[warning] += 1
+                    if followUps.ranking.isLost(features) { warningsOfLost[warning] += 1 }
                 }
             }
             if features.ordersTotal > 0, oneOrderShort?.matches(features) ?? false { self.oneOrderShort += 1 }

@@ -39,6 +39,8 @@ package struct CustomerAggregates: Sendable {
     var ladders: [[Rung]]
     /// The number of open warnings of each kind.
     var warnings: [Int]
+    /// How many of those warnings belong to lost customers.
+    var warningsOfLost: [Int]
     var customers = 0
     var visitors = 0
     package var ordered = 0
@@ -81,6 +83,7 @@ package struct CustomerAggregates: Sendable {
         (self.rules, self.currency, self.today) = (rules, currency, today)
         ladders = rules.ladders.map { ladder in ladder.source.rungs.map { _ in Rung() } }
         warnings = rules.warnings.map { _ in 0 }
+        warningsOfLost = rules.warnings.map { _ in 0 }
         days = OrderDays(
             today: today, retentionDays: rules.retentionDays, hasArchive: hasOrderArchive, rungs: ladders.joined().count
         )
@@ -93,7 +96,10 @@ package struct CustomerAggregates: Sendable {
         for ladder in ladders.indices {
             for rung in ladders[ladder].indices { ladders[ladder][rung].add(other.ladders[ladder][rung]) }
         }
-        for warning in warnings.indices { warnings[warning] += other.warnings[warning] }
+        for warning in warnings.indices {
+            warnings[warning] += other.warnings[warning]
+            warningsOfLost[warning] += other.warningsOfLost[warning]
+        }
         customers += other.customers
         visitors += other.visitors
         ordered += other.ordered

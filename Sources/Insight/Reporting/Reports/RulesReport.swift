@@ -46,11 +46,12 @@ package struct RulesReport {
                 json.string("where", aggregates.members(of: rung.name, on: index))
             }
         }
-        json.objects("warnings", zip(aggregates.rules.warnings, aggregates.warnings)) { warning, count in
+        json.objects("warnings", aggregates.rules.warnings.enumerated()) { index, warning in
             json.string("warning", warning.source.name)
             json.string("severity", warning.source.severity.rawValue)
             write(warning.source.rule, to: json)
-            json.number("customers", Int64(count))
+            json.number("customers", Int64(aggregates.warnings[index]))
+            json.number("lost_customers", Int64(aggregates.warningsOfLost[index]))
             json.string("where", "warned(\"\(warning.source.name)\")")
         }
         writePlaybooks(to: json)
