@@ -1,6 +1,6 @@
 // Find groups: the groups that `rfmd suggest` proposes, counted today, each ready to be saved as a segment.
 import { ask, href, loadSegments, segments, unscoped, Refusal } from './api.js';
-import { h, t, small, choices, icon, money, num, pct, expander, meter } from './ui.js';
+import { h, t, small, choices, icon, money, num, pct, meter } from './ui.js';
 import { inWords } from './meaning.js';
 import { saveButton } from './segments.js';
 
@@ -17,58 +17,30 @@ async function measure(where, method) {
   return { where, customers: counts[0].total, spend, orders, recency };
 }
 
-/** @type {(group: Group) => Array} A cluster's rule has many alternatives, so its averages describe it. */
-function description({ where, customers, spend, orders, recency }) {
-  const rule = h('p', { class: 'sentence' }, inWords(where));
-  if (orders === undefined) return [rule];
-  const averages = {
+/** @type {(group: Group) => ?HTMLElement} Only a cluster has these sums. */
+function averages({ customers, spend, orders, recency }) {
+  if (orders === undefined) return null;
+  const figures = {
     days: t('n.days', { n: Math.round(recency / customers) }),
     orders: t('n.orders', { n: num(orders / customers, 1) }),
     x: money(spend / customers),
   };
-  return [
-    h('p', { class: 'sentence' }, t('groups.averages', averages)),
-    expander({}, t('groups.rule'), rule),
-  ];
+  return small(t('groups.averages', figures));
 }
 
-/** @type {(group: Group, groups: Group[]) => string} How a cluster's averages compare with those of all customers. */
-function habit(group, groups) {
-  const total = key => groups.reduce((sum, each) => sum + each[key], 0),
-    isAbove = key => group[key] / group.customers > total(key) / total('customers');
-  return t(`groups.${isAbove('orders') ? 'frequent' : 'occasional'}.${isAbove('recency') ? 'quiet' : 'recent'}`);
-}
-
-/** @type {(groups: Group[]) => string[]} Clusters of one habit also get the average in which they differ most. */
-function clusterNames(groups) {
-  const figure = (key, x) =>
-    t(`groups.about.${key}`, { x: key === 'spend' ? money(x) : t('n.days', { n: Math.round(x) }) });
-  return groups.map((group, index) => {
-    const name = habit(group, groups),
-      alike = groups.filter(each => habit(each, groups) === name);
-    if (alike.length === 1) return name;
-    const averages = key => alike.map(each => each[key] / each.customers),
-      spread = key => Math.max(...averages(key)) / Math.min(...averages(key)),
-      key = spread('spend') > spread('recency') ? 'spend' : 'recency',
-      figures = averages(key).map(x => figure(key, x)),
-      x = new Set(figures).size === alike.length ? figures[alike.indexOf(group)] : t('groups.name', { n: index + 1 });
-    return name + t('aside', { x });
-  });
-}
-
-/** @type {(group: Group, name: string, revenue: number) => HTMLElement} */
-function groupRow(group, name, revenue) {
+/** @type {(group: Group, index: number, revenue: number) => HTMLElement} Only its rule is true of every member, so that leads. */
+function groupRow(group, index, revenue) {
   const { where, customers, spend } = group,
     saved = segments.find(segment => segment.where === where),
     list = href('customers', { ...unscoped(), ...(saved ? { segment: saved.name } : { rule: where }) }),
     size = h('a', { class: 'text', href: list }, t('n.customers', { n: customers }));
   const share = revenue > 0 && [h('b', {}, t('groups.revenue', { x: pct(spend / revenue) })), meter(spend / revenue)],
-    title = h('h2', {}, saved?.name ?? name);
+    title = h('h2', {}, saved?.name ?? t('groups.name', { n: index + 1 }));
   return h(
     'li',
     { class: 'proposed' },
-    h('div', {}, title, size, share),
-    h('div', {}, description(group)),
+    h('div', {}, title, h('p', { class: 'sentence' }, inWords(where))),
+    h('div', {}, size, share, averages(group)),
     saved ? small(t('groups.saved')) : saveButton(where),
   );
 }
@@ -90,14 +62,13 @@ export default {
   render({ method, groups, revenue }) {
     const methods = METHODS.map(name => [t(`groups.${name}`), href('customers', { groups: name }), name === method]),
       crumbs = h('p', { class: 'crumbs' }, icon('left', 12), h('a', { href: href('customers') }, t('nav.customers'))),
-      titles = method === 'kmeans' ? clusterNames(groups) : groups.map((_, index) => t('groups.name', { n: index + 1 })),
       lead = t(groups.length ? `groups.${method}.note` : 'groups.none');
     return h(
       'div',
       { class: 'stack' },
       h('header', {}, crumbs, h('h1', {}, t('groups')), h('p', { class: 'lead' }, lead)),
       h('div', {}, choices(t('groups.method'), methods)),
-      groups.length > 0 && h('ol', { class: 'card' }, groups.map((group, index) => groupRow(group, titles[index], revenue))),
+      groups.length > 0 && h('ol', { class: 'card' }, groups.map((group, index) => groupRow(group, index, revenue))),
     );
   },
 };
