@@ -158,8 +158,7 @@ def check_groups(visit: Visit, orders: Orders) -> None:
             phrases = [f"{size} customers", f"{share:.0%} of revenue"]
             if method == "kmeans":
                 phrases += [f"{total['recency'] / size:.0f} days since", f"€{total['spend'] / size:,.0f} in 365"]
-                is_frequent = total["orders"] / size > sum(each["orders"] for each in customers) / len(customers)
-                phrases += ["Frequent" if is_frequent else "Occasional"]
+                phrases += [f"Group {len(sizes) + 1}"]
                 phrases += [f"and {round(total['orders'] / size, 1):g} order"]
             expect(all(phrase in card.inner_text() for phrase in phrases), f"{card.inner_text()!r} lacks {phrases}")
             sizes.append(size)

@@ -79,11 +79,12 @@ def own_segment_sent_without_a_confirmation(place: Place) -> None:
 
 
 def own_groups_can_be_told_apart(place: Place) -> None:
-    """Groups of one habit have different names, and each case of a saved group has its own line."""
+    """A proposed group has its rule right under its number, and each case of a saved group has its own line."""
     draw = """sums => import('/groups.js').then(({ default: view }) => {
       const groups = sums.map(
-        ([orders, recency, spend]) => ({ where: 'recency > 1', customers: 1, orders, recency, spend }));
-      return [...view.render({ method: 'kmeans', groups, revenue: 0 }).querySelectorAll('h2')].map(x => x.textContent);
+        ([orders, recency, spend]) => ({ where: 'recency > 4', customers: 1, orders, recency, spend }));
+      const titles = view.render({ method: 'kmeans', groups, revenue: 0 }).querySelectorAll('h2');
+      return [...titles].map(title => `${title.textContent}: ${title.nextSibling.textContent}`);
     })"""
     rule = "recency > 9 && orders_total > 2 || recency > 50 && spend_total > 5"
     with Visit(place) as visit:
@@ -91,11 +92,7 @@ def own_groups_can_be_told_apart(place: Place) -> None:
         first, second = (case.bounding_box() for case in visit.page.locator(".aside .or").all())
         expect(first and second and first["x"] == second["x"] and first["y"] < second["y"], "the cases run together")
         visit.picture("saved-group")
-        for sums, endings in (
-            ([[1, 300, 50], [1, 400, 60]], ["last order about 300 days ago", "last order about 400 days ago"]),
-            ([[1, 200, 50], [1, 210, 600]], ["about ¥50 a year", "about ¥600 a year"]),
-            ([[1, 200, 50], [2, 200, 50]], ["Group 2", "Group 3"]),
-        ):
-            titles = [title.replace("\u00a0", " ") for title in visit.page.evaluate(draw, [[20, 5, 900], *sums])]
-            wanted = ["Frequent and recent", *(f"Occasional, quiet lately ({ending})" for ending in endings)]
-            expect(titles == wanted, f"the groups are {titles}")
+        drawn = visit.page.evaluate(draw, [[20, 5, 900], [1, 300, 50], [1, 400, 60]])
+        titles = [title.replace("\u00a0", " ") for title in drawn]
+        wanted = [f"Group {number}: No order for over 4 days" for number in (1, 2, 3)]
+        expect(titles == wanted, f"the groups are {titles}")
