@@ -47,7 +47,7 @@ function explanation(campaign, isCurrent) {
   if (verdict === 'pays') return null;
   if (verdict !== 'too_early') return h('p', {}, t(`explanation.${verdict}`));
   if (!entered) return campaign.selection?.trigger?.once ? null : h('p', {}, t('explanation.empty'));
-  if (!measured) return h('p', {}, t('explanation.unmeasured'));
+  if (!measured) return null;
   const words = paragraph(
     t('explanation.too_early'),
     needed && t(isCurrent || needed <= entered - measured ? 'campaign.needs' : 'explanation.closed', { n: needed }),
@@ -61,19 +61,22 @@ function entryDates({ first_entry_at: first, last_entry_at: last }) {
   return day(first) === day(last) ? day(first) : t('range', { a: day(first), b: day(last) });
 }
 
-/** @type {(time: string) => string} */
-function nextResult(time) {
-  if (Date.parse(time) <= (knownUntil ? Date.parse(knownUntil) : Date.now())) return t('campaign.measuring');
-  return t(knownUntil ? 'campaign.next.file' : 'campaign.next', { day: day(time) });
+/** @type {(campaign: Campaign) => ?HTMLElement} While customers still enter, a verdict has only an earliest date. */
+function dueDate(campaign) {
+  const { next_result_at: next, last_result_at: last, selection } = campaign;
+  if (!next) return null;
+  if (Date.parse(next) <= (knownUntil ? Date.parse(knownUntil) : Date.now())) return h('p', {}, t('campaign.measuring'));
+  const due = (key, time) => h('p', {}, paragraph(t(key, { day: day(time) }), knownUntil && t('campaign.next.file')));
+  if (verdictOf(campaign) !== 'too_early') return due('campaign.next', next);
+  return selection?.trigger && !selection.trigger.once ? due('campaign.earliest', next) : due('campaign.verdict', last);
 }
 
 /** @type {(campaign: Campaign) => HTMLElement} How far the measuring is. */
-function progress({ entered, measured, unmeasurable, held_out_sharing_inbox: shared, next_result_at: next, window_days: n }) {
+function progress({ entered, measured, unmeasurable, held_out_sharing_inbox: shared, window_days: n }) {
   const words = paragraph(
     t('campaign.measured', { a: measured, b: entered, days: t('n.days', { n }) }),
     unmeasurable && t('campaign.unmeasurable', { n: unmeasurable }),
     shared && t('campaign.shared', { n: shared }),
-    next && nextResult(next),
   );
   return footnote(words);
 }
@@ -108,7 +111,7 @@ function skips(skipped, title, owner) {
 }
 
 /** @type {(campaign: Campaign, isCurrent: boolean) => Array} */
-const results = (campaign, isCurrent) => [explanation(campaign, isCurrent), campaign.entered > 0 && groupsTable(campaign)];
+const results = (campaign, isCurrent) => [explanation(campaign, isCurrent), dueDate(campaign), campaign.entered > 0 && groupsTable(campaign)];
 
 /** @type {(campaign: Campaign, owner: string) => Array} */
 const details = (campaign, owner) => [

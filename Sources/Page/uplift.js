@@ -1,5 +1,5 @@
 // The figures of one campaign: its groups, each arm's uplift with its range, and the breakdown by tier.
-import { names } from './api.js';
+import { knownUntil, names } from './api.js';
 import { h, t, icon, table, num, pct, money, fineMoney, rung, ordered, ownName, playbookName, expander, meter, footnote, whose, plainTable, orDash } from './ui.js';
 import { scrolling } from './charts.js';
 
@@ -68,16 +68,27 @@ const isBefore = ({ comparison, baseline }, group) => comparison === 'before_aft
 /** @type {(campaign: Campaign, group: Object) => HTMLElement} */
 const groupName = (campaign, group) => h('bdi', {}, isBefore(campaign, group) ? t('group.before') : armName(group.name));
 
-/** @type {(campaign: Campaign) => HTMLElement} It has at most four columns, so that it fits a phone. */
+/** @type {(campaign: Campaign, group: Object) => *} Groups differ in size, so the count comes with a rate. */
+function ordersSoFar(campaign, { name, entered }) {
+  const n = campaign.orders_so_far?.[name],
+    awaitsFile = Date.parse(knownUntil) < Date.parse(campaign.first_entry_at);
+  if (!Number.isInteger(n) || !entered || awaitsFile || campaign.unmeasurable === campaign.entered) return '–';
+  return [num(n), h('small', {}, t('group.rate', { x: num((100 * n) / entered, 1) }))];
+}
+
+/** @type {(campaign: Campaign) => HTMLElement} It has only four columns, so that it fits a phone. */
 export function groupsTable(campaign) {
   const { name, comparison, baseline, arms, measured } = campaign,
+    hasResult = measured && comparison === 'holdout' && arms.some(arm => result(arm, campaign) !== '–'),
     column = (key, cell) => ({ head: t(`group.${key}`), num: true, cell }),
     count = key => column(key, group => orDash(isBefore(campaign, group) ? null : (group[key] ?? null), num));
   const columns = [
     { head: t('group.name'), cell: group => groupName(campaign, group) },
     count('entered'),
     measured ? column('conversion', group => orDash(group.conversion, shareBar)) : count('delivered'),
-    measured && comparison === 'holdout' && column('profit', group => (group === baseline ? '' : result(group, campaign))),
+    hasResult
+      ? column('profit', group => (group === baseline ? '' : result(group, campaign)))
+      : { ...column('orders', group => ordersSoFar(campaign, group)), class: 'ranged' },
   ];
   const caption = t('group.caption', { name: playbookName(name) });
   return table(columns, [baseline, ...arms].filter(Boolean), { caption, kind: 'plain brief' });
@@ -103,6 +114,7 @@ export function figuresTable(campaign) {
         );
   const rows = [
     ...counts.map(key => ofArms(`group.${key}`, arm => orDash(arm[key], num))),
+    [t('group.orders'), group => ordersSoFar(campaign, group)],
     [t('group.measured'), group => (isBefore(campaign, group) ? num(group.measured) : t('of', { a: group.measured, b: group.entered }))],
     [t('group.revenue'), group => orDash(group.revenue_per_customer, fineMoney)],
     ...(campaign.measured ? effects : []),

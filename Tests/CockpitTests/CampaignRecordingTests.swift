@@ -39,6 +39,21 @@ import Worker
         #expect(totals(groups["holdout"]?.outcomes["top"]) == [1, 0, 0, 0])
     }
 
+    /// Ann is measured, with one order. Bo has two since entering, one before, and one that was refunded.
+    @Test func ordersCountFromTheFirstDay() throws {
+        let shop = try shop(["ann": [(35, 1), (2, 1)], "bo": [(6, 1), (4, 1), (3, -1), (1, 1)], "cy": [(0, 1)]])
+        try shop.record(
+            Shop.entry("ann", daysAgo: 40), Shop.entry("bo", daysAgo: 5), Shop.entry("cy", "holdout", daysAgo: 1),
+            Shop.entry("unknown", "holdout", daysAgo: 1))
+        let listed = try #require(try shop.listed().first)
+        #expect(listed["orders_so_far"] as? [String: Int] == ["action": 3, "holdout": 1])
+        #expect(listed.number("measured") == 1 && listed.objects("arms").first?.number("orders") == 1)
+        #expect(listed.string("last_result_at") == "2026-03-27T12:00:00.000Z")
+        let record = try #require(try shop.recorder.store.campaigns().first)
+        let measurer = CampaignMeasurer(store: shop.recorder.store, shards: shop.cockpit.shards, batchSize: 1)
+        #expect(try measurer.ordersSoFar(in: record) == ["action": 3, "holdout": 1])
+    }
+
     @Test func onlyTheFirstEntryCountsAndItIsMeasuredADayAfterItsWindow() throws {
         let shop = try shop()
         try shop.record(Shop.entry("ann", daysAgo: 31), Shop.entry("bo", daysAgo: 30))

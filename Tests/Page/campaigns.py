@@ -60,6 +60,8 @@ def campaign(name: str, kind: str, baseline: Answer, arms: list[Answer], **more:
         "first_entry_at": instant(NOW - 120 * DAY) if entered else None,
         "last_entry_at": instant(NOW - (1 if kind == "playbook" else 120) * DAY) if entered else None,
         "next_result_at": instant(NOW + DAY) if measured < entered else None,
+        "last_result_at": instant(NOW + 30 * DAY),
+        "orders_so_far": {each["name"]: each["orders"] for each in groups},
         "window_days": 30,
         "margin": MARGIN,
         "spend_limit": None,

@@ -94,6 +94,24 @@ def own_campaigns_say_what_pays(place: Place) -> None:
         visit.quiet()
 
 
+def own_campaigns_show_orders_and_the_date_of_the_verdict(place: Place) -> None:
+    """Both are in the open before anybody is measured. A running campaign has only an earliest date."""
+    holdout = group("holdout", 210)
+    arms = [arm(group("action", 200), holdout, verdict="too_early")]
+    dates = {"next_result_at": "2099-04-01T04:00:00Z", "last_result_at": "2099-04-03T04:00:00Z"}
+    sent = campaign("sale", "one_off", holdout, arms, orders_so_far={"action": 36, "holdout": 30}, **dates)
+    running = sent | {"name": "call", "kind": "playbook", "selection": {"trigger": {"warning": "overdue"}, "where": ""}}
+    for language, earliest, *phrases in (
+        ("en-US", "Apr 1, 2099 at the earliest", "verdict is due on Apr 3", "36\n18 per 100", "30\n14.3 per 100"),
+        ("zh-CN", "最早在2099年4月1日", "结论将在2099年4月3日", "36\n每百人 18", "30\n每百人 14.3"),
+    ):
+        with Visit(place, language, width=390) as visit:
+            alter(visit, "campaigns", lambda answer: answer.update(campaigns=[sent, running]))
+            expect_text(visit.open("campaigns", ".campaign"), card("sale"), *phrases)
+            expect_text(visit, card("call"), earliest)
+            sound(visit, f"campaigns-first-day-{language}")
+
+
 def own_campaigns_without_a_result(place: Place) -> None:
     """The view says how to start, claims nothing too early, and survives a reach that fails."""
 

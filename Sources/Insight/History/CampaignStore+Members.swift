@@ -24,6 +24,33 @@ extension CampaignStore {
             """, .number(time), .number(Int64(limit)), read: CampaignStore.measurement)
     }
 
+    /// Pages through a campaign's unmeasured members, whether or not their window has ended.
+    package func unmeasured(of campaign: CampaignRecord, after previous: MemberMeasurement?, limit: Int)
+        throws(DatabaseFailure) -> [(arm: String, member: MemberMeasurement)]
+    {
+        // The plus sign keeps SQLite from using the index `unmeasured`, with which it would sort for every page.
+        try rows(
+            """
+            \(CampaignStore.measurementColumns), m.arm FROM members m CROSS JOIN campaigns c
+            WHERE m.campaign = (SELECT id FROM campaigns WHERE name = ? AND phase = ?) AND c.id = m.campaign
+                AND m.customer > ? AND +m.measured_at IS NULL
+            ORDER BY m.customer LIMIT ?
+            """, .text(campaign.name), .text(campaign.phase), .bytes(previous?.customer ?? [0]), .number(Int64(limit))
+        ) { (arm: $0.text(9), member: CampaignStore.measurement($0)) }
+    }
+
+    /// Counts the orders of a campaign's measured members, for each arm that has any member.
+    package func measuredOrders(of campaign: CampaignRecord) throws(DatabaseFailure) -> [String: Int] {
+        var counts: [String: Int] = [:]
+        try run(
+            """
+            SELECT arm, coalesce(sum(orders), 0) FROM campaigns CROSS JOIN members
+            WHERE name = ? AND phase = ? AND campaign = id GROUP BY arm
+            """, .text(campaign.name), .text(campaign.phase)
+        ) { counts[$0.text(0)] = Int($0.number(1)) }
+        return counts
+    }
+
     /// Pages through the members who were first measured at or after `time`. Returns up to `limit` of them, starting
     /// after `previous`.
     package func measured(since time: Int64, after previous: MemberMeasurement?, limit: Int) throws(DatabaseFailure)

@@ -83,6 +83,7 @@ extension Cockpit {
                     json.object {
                         json.members(result.out.array.dropFirst().dropLast())
                         json.number("unmeasurable", Int64(summary.unmeasurable))
+                        writeProgress(of: summary, to: json)
                         if let count = campaignRecorder?.heldOutSharingInbox(storedName, phase: summary.campaign.phase)
                         {
                             json.number("held_out_sharing_inbox", Int64(count))
@@ -95,6 +96,17 @@ extension Cockpit {
                     }
                 }
             }
+        }
+    }
+
+    private func writeProgress(of summary: CampaignSummary, to json: JSONWriter) {
+        let campaign = summary.campaign
+        if let last = campaign.lastEntryAt {
+            json.timestamp("last_result_at", last + campaign.window + Campaign.measuringDelay)
+        }
+        guard let orders = campaignRecorder?.ordersSoFar(summary.storedName, phase: campaign.phase) else { return }
+        json.object("orders_so_far") {
+            for (arm, count) in orders.sorted(by: { $0.key < $1.key }) { json.number(arm, Int64(count)) }
         }
     }
 

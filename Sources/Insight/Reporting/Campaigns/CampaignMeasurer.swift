@@ -59,6 +59,25 @@ package struct CampaignMeasurer: Sendable {
         }
     }
 
+    /// Counts each group's orders, including those in windows that are still open. Returns nil if a shard is
+    /// unavailable.
+    func ordersSoFar(in campaign: CampaignRecord) throws(DatabaseFailure) -> [String: Int]? {
+        var orders = try store.measuredOrders(of: campaign)
+        var previous: MemberMeasurement?
+        while true {
+            let page = try store.unmeasured(of: campaign, after: previous, limit: batchSize)
+            if page.isEmpty { return orders }
+            let members = page.map { $0.member }
+            guard let parts = try? AllShards(shards).scan({ CampaignMeasurer.read(members, $0, at: $1) }) else {
+                return nil
+            }
+            for (index, outcome) in parts.flatMap(\.outcomes) {
+                orders[page[index].arm, default: 0] += outcome.after?.orders ?? 0
+            }
+            previous = members.last
+        }
+    }
+
     private struct ShardOutcomes: Sendable {
         var clock: Int64?
         var keptFrom = Int64.min

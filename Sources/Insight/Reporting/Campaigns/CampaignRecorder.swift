@@ -19,11 +19,14 @@ package final class CampaignRecorder: Sendable {
         var nextUpdateAt = Int64.min
         var nextCorrectionAt = Int64.min
         var nextMergeAt = Int64.min
+        var nextOrderCountAt = Int64.min
         var lastCompleteUpdate: Int64?
         var expectsEvents = false
         /// Nil while the store is catching up with the trials topic.
         var caughtUpAt: Int64? = .min
         var inboxCounts: InboxCounts?
+        /// Keyed by a campaign's name and phase, and then by arm.
+        var ordersSoFar: [[String]: [String: Int]] = [:]
     }
 
     /// The result of `SharedInboxes.countsInHoldouts`, and the revision of the store that it has read.
@@ -150,7 +153,24 @@ package final class CampaignRecorder: Sendable {
             return true
         }
         if shouldCorrect { try measurer.correctRecent(now: context.now()) }
+        if context.isOnDemand || state.withLock({ startedAt >= $0.nextOrderCountAt }) { try countOrders(measurer) }
         try countSharedInboxes(shards, context)
+    }
+
+    /// Counting reads every member, so it takes at most 2% of the time.
+    private func countOrders(_ measurer: CampaignMeasurer) throws(DatabaseFailure) {
+        let startedAt = TrustedClock.monotonic()
+        var counts: [[String]: [String: Int]] = [:]
+        for campaign in try store.campaigns() {
+            counts[[campaign.name, campaign.phase]] = try measurer.ordersSoFar(in: campaign)
+        }
+        let nextAt = startedAt + 50 * (TrustedClock.monotonic() - startedAt)
+        state.withLock { ($0.ordersSoFar, $0.nextOrderCountAt) = (counts, nextAt) }
+    }
+
+    /// Returns the orders of each group, or nil if they have not been counted.
+    package func ordersSoFar(_ name: String, phase: String?) -> [String: Int]? {
+        state.withLock { $0.ordersSoFar[[name, phase ?? ""]] }
     }
 
     /// Counting reads every customer, so it takes at most 5% of the time. While no campaign changes, only addresses can
@@ -232,6 +252,9 @@ package final class CampaignRecorder: Sendable {
         }
     }
 
-    /// Clears the cached summaries, so that a user's change shows at once.
-    package func invalidateSummaries() { cache.withLock { $0 = nil } }
+    /// Clears the cached summaries and order counts, so that a user's change shows at once.
+    package func invalidateSummaries() {
+        cache.withLock { $0 = nil }
+        state.withLock { ($0.ordersSoFar, $0.nextOrderCountAt) = ([:], Int64.min) }
+    }
 }
