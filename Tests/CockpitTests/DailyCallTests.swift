@@ -18,14 +18,15 @@ import Worker
 @Suite struct DailyCallTests {
     private static let ladder = LadderSource(
         name: "tier", rungs: [.init(name: "lost", rule: "recency >= 200"), .init(name: "other", rule: nil)])
-    /// The shop's average order is 100. Twelve regulars differ only in their spend, and none of them is late.
+    /// The shop's average order is 100. Twelve regulars differ only in their spend, and each is one day late.
     private static let orders: TestShop.Orders = Dictionary(
         uniqueKeysWithValues: (10..<22).map {
-            ("r\($0)", TestShop.regular(4, gap: 56, silence: 36, amount: 9_000 - $0))
+            ("r\($0)", TestShop.regular(4, gap: 35, silence: 36, amount: 9_000 - $0))
         }
     ).merging([
         "late": TestShop.regular(4, gap: 20, silence: 90, amount: 200),
         "tiny": TestShop.regular(2, gap: 20, silence: 90, amount: 10),
+        "early": TestShop.regular(4, gap: 56, silence: 36, amount: 90_000),
         "fresh": TestShop.regular(4, gap: 56, silence: 6, amount: 90_000),
         "lost": TestShop.regular(4, gap: 20, silence: 200, amount: 90_000),
         "new": [(8, 100)], "newLarger": [(8, 60), (8, 60)], "older": [(60, 900)], "stale": [(61, 90_000)],
@@ -70,12 +71,12 @@ import Worker
     }
 
     @Test func theListsHoldThoseWhoAreWorthACallLateOrNot() throws {
-        #expect(try ids("regular") == Self.firstTen + ["r20", "r21", "late"])
+        #expect(try ids("regular") == ["early"] + Self.firstTen + ["r20", "r21", "late"])
         #expect(try ids("one-time") == Self.oneTime)
         #expect(try rows("regular").first?.string("reason") == "routine-call")
         #expect(try shop.text("/v1/follow-up.csv", ["list": "one-time"]).split(separator: "\r\n").count == 4)
         let byDefault = try shop.json("/v1/follow-up").objects("rows").map { $0.string("customer_id") }
-        #expect(byDefault == ["stale", "older", "late", "tiny"])
+        #expect(byDefault == ["stale"] + Self.firstTen + ["r20", "r21", "older", "late", "tiny"])
     }
 
     @Test func aHighRiskCountsForMoreThanItsProductWithTheSpend() throws {
@@ -97,14 +98,14 @@ import Worker
     }
 
     @Test func todaysListEndsAndTomorrowsIsNew() throws {
-        let all = Self.firstTen + Self.oneTime
+        let all = Self.firstTen + ["older"]
         try record("r10", #"{"done":true,"outcome":"no_answer"}"#)
         try record("r11", #"{"done":false,"until":"\#(dayText(today + 5))"}"#)
         try record("r12", #"{"done":false,"note":"no call"}"#)
         #expect(try ids("today") == all && ids("today", onlyOpen: true) == Array(all.dropFirst(2)))
         for id in all.dropFirst(2) { try record(id) }
         #expect(try ids("today") == all && ids("today", onlyOpen: true).isEmpty)
-        #expect(try ids("regular") == ["r20", "r21", "late"] && ids("put-off") == ["r10", "r11"])
+        #expect(try ids("regular") == ["early", "r20", "r21", "late"] && ids("put-off") == ["r10", "r11"])
 
         for (id, marks) in store.marks {
             for var mark in marks {
@@ -116,7 +117,7 @@ import Worker
     }
 
     @Test func callsFurtherDownLeaveTodaysListAsItWas() throws {
-        let orders = (10..<30).map { ("r\($0)", TestShop.regular(4, gap: 56, silence: 36, amount: 9_000 - $0)) }
+        let orders = (10..<30).map { ("r\($0)", TestShop.regular(4, gap: 35, silence: 36, amount: 9_000 - $0)) }
         let cockpit = try TestShop(Dictionary(uniqueKeysWithValues: orders), ladders: [Self.ladder], fit: TestShop.fit)
             .cockpit
         let shop = TestShop(Cockpit(cockpit.shards, cockpit.options, followUpStore: store))
@@ -144,7 +145,7 @@ import Worker
         try called("late", daysAgo: 4, .noAnswer)
         try called("r21", daysAgo: 1, .noAnswer)
         try called("late", daysAgo: 2, .noAnswer)
-        #expect(try ids("today") == ["late"] + Self.firstTen.dropLast() + Self.oneTime)
+        #expect(try ids("today") == ["late"] + Self.firstTen.dropLast() + ["older"])
         #expect(try rows("put-off").map { $0.object("put_off").string("returns_on") } == [dayText(today + 1)])
         #expect(try record("late", #"{"done":true,"outcome":"no_answer"}"#)["returns_on"] is NSNull)
         #expect(try ids("done") == ["late"] && ids("today").first == "late")
@@ -167,12 +168,12 @@ import Worker
     @Test func everyCallBackIsMadeOnItsDay() throws {
         let promised = Self.firstTen + ["fresh", "lost", "tiny"]
         for id in promised { try called(id, daysAgo: 3, .noAnswer) }
-        #expect(try ids("today") == promised.sorted() + Self.oneTime)
+        #expect(try ids("today") == promised.sorted() + ["older"])
     }
 
     @Test func aCallRestsUntilTheCustomerIsLate() throws {
-        for id in ["r10", "late"] { try called(id, daysAgo: 14, .reached) }
-        #expect(try ids("done") == ["r10"] && ids("regular").last == "late")
+        for id in ["early", "late"] { try called(id, daysAgo: 14, .reached) }
+        #expect(try ids("done") == ["early"] && ids("regular").last == "late")
     }
 
     @Test func everyCallAndNoteIsKeptWithItsAuthor() throws {
