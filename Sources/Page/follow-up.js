@@ -9,7 +9,7 @@ import { callButton, callWords, editOutcome, mayRecord, putOff, removeCall, writ
 import { contactLinks, refusalsOf } from './portrait.js';
 import { noModel } from './fit.js';
 import { addressAdvice } from './refusals.js';
-import { rhythm, riskText } from './risk.js';
+import { rhythm, riskText, statedGap } from './risk.js';
 
 const ROWS_PER_PAGE = 20,
   // Today's list is one page, however many call-backs are due.
@@ -30,16 +30,18 @@ export function reason(row, now) {
     return t('reason.rising', { x: money(row.spend_total / row.orders_total), tier: bestName() });
   if (row.reason === 'falling' && row.due)
     return t('reason.falling', { tier: rungName(ladder.name, row[ladder.name]), day: day(row.due) });
-  if (isOneTime(row)) return t('reason.first', { fact: rhythm(row), when: ago(n, now) });
-  if (['routine-call', 'call-back'].includes(row.reason))
-    return t(isPresent(now) ? 'reason.recent' : 'reason.recent.day', { fact: rhythm(row), when: ago(n, now) });
+  if (row.put_off?.at) return t('reason.again', { fact: rhythm(row) });
+  if (['routine-call', 'call-back'].includes(row.reason)) {
+    const recent = isPresent(now) ? 'reason.recent' : 'reason.recent.day';
+    return t(isOneTime(row) ? 'reason.first' : recent, { fact: rhythm(row), when: ago(n, now) });
+  }
   const rule = warningOf(row.reason)?.rule ?? '';
   if (/\bactivity_trend\b/.test(rule) && row.activity_trend !== null && row.activity_trend < 1)
     return row.activity_trend < 0.01
       ? t('reason.gone', { n })
       : t('reason.slipping', { x: pct(1 - row.activity_trend), n });
-  // A warning about anything but silence is named, because the customer's rhythm would not explain it.
-  const isAboutSilence = !rule || /\b(recency|since_order|churn_risk|p_alive)\b/.test(rule);
+  // A warning is named unless the customer's rhythm explains it.
+  const isAboutSilence = !rule || (n > statedGap(row) && /\b(recency|since_order|churn_risk|p_alive)\b/.test(rule));
   return t('reason.silent', { fact: isAboutSilence ? rhythm(row) : warningName(row.reason), n });
 }
 

@@ -9,14 +9,20 @@ export const riskText = x =>
   x === undefined ? '–' : x < 0.005 ? `<${pct(0.01)}` : x >= 0.995 ? `>${pct(0.99)}` : pct(x);
 
 // Says how often a customer orders. One or two gaps are too few to call anything usual, and so is a burst of orders.
-export function rhythm({ usual_gap_days: gap, typical_gap_days: mean, purchase_days: days, orders_total: orders }) {
+export function rhythm(row) {
+  const { usual_gap_days: gap, purchase_days: days, orders_total: orders } = row;
   if (!gap) return orders === 1 ? t('rhythm.once') : t('rhythm.one.day', { n: orders });
   if (days <= 2) return t('rhythm.two.days', { n: gap });
   if (days === 3) return t('rhythm.three.days');
+  if (statedGap(row) > gap) return t('rhythm.irregular', { n: statedGap(row) });
+  return t(gap === 1 ? 'rhythm.daily' : 'rhythm.usual', { n: gap });
+}
+
+/** @type {(row: Object) => ?number} The usual gap in days, or the mean gap of a customer who orders in bursts. */
+export function statedGap({ usual_gap_days: gap, typical_gap_days: mean, purchase_days: days, orders_total: orders }) {
   // Several orders on one day must not hide the pauses, so this mean is of the gaps between days with an order.
   const meanOfDays = (mean * (orders - 1)) / (days - 1);
-  if (gap < 14 && meanOfDays > 2 * gap) return t('rhythm.irregular', { n: Math.round(meanOfDays) });
-  return t(gap === 1 ? 'rhythm.daily' : 'rhythm.usual', { n: gap });
+  return days > 3 && gap < 14 && meanOfDays > 2 * gap ? Math.round(meanOfDays) : gap;
 }
 
 function curve({ first_day: firstDay, past, future }, label, now) {

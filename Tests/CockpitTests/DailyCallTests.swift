@@ -97,6 +97,29 @@ import Worker
         #expect(try shop.json("/v1/follow-up", ["list": "regular"]).objects("rows").count == (isWarned ? 1 : 0))
     }
 
+    @Test func todayHasOnlyThoseWhoAreDueOrLate() throws {
+        var orders: TestShop.Orders = [
+            "lumpy": TestShop.regular(6, gap: 28, silence: 8, amount: 9_000) + [(20, 90_000)],
+            "onTime": TestShop.regular(4, gap: 28, silence: 28, amount: 9_000),
+            "late": TestShop.regular(4, gap: 28, silence: 29, amount: 9_000),
+        ]
+        // Four gaps span 200 days, so these two order every 50 days on average.
+        orders["burst"] = TestShop.regular(4, gap: 2, silence: 10, amount: 9_000) + [(210, 9_000)]
+        orders["burstLate"] = TestShop.regular(4, gap: 2, silence: 51, amount: 9_000) + [(251, 9_000)]
+        for daysAgo in Int64(30)...34 { orders["o\(daysAgo)"] = [(daysAgo, 9_000)] }
+        let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit)
+        func listed(_ list: String) throws -> [String] {
+            try shop.json("/v1/follow-up", ["list": list]).objects("rows").compactMap { $0.string("customer_id") }
+        }
+        #expect(try listed("today").sorted() == ["burstLate", "late", "o31", "o32", "o33"])
+        #expect(try listed("regular").sorted() == ["burst", "burstLate", "late", "lumpy", "onTime"])
+    }
+
+    @Test func puttingOffAnEarlyCustomerDoesNotMakeThemDue() throws {
+        try record("early", #"{"done":false,"until":"\#(dayText(today + 5))"}"#)
+        #expect(try ids("today") == Self.firstTen + ["older"])
+    }
+
     @Test func todaysListEndsAndTomorrowsIsNew() throws {
         let all = Self.firstTen + ["older"]
         try record("r10", #"{"done":true,"outcome":"no_answer"}"#)

@@ -46,7 +46,7 @@ def own_calls_give_true_reasons(place: Place) -> None:
         for index, sentence in enumerate(cases.values()):
             expect_text(visit, f"tbody tr >> nth={index}", f"{sentence}; no order for 40 days")
         expect_text(visit, f"tbody tr >> nth={len(cases)}", "Usually orders every 56 days, and last", "Last visit")
-        expect_text(visit, f"tbody tr >> nth={len(cases) + 1}", "Ordered only once")
+        expect_text(visit, f"tbody tr >> nth={len(cases) + 1}", "Ordered only once; no order for 40 days")
         expect_text(visit, "tbody tr", "usually ¥5,000")
         expect("2040" not in visit.text(), "the list names the day of the downgrade")
         expect_text(visit.open("follow-up?list=rising"), "tbody", "average of ¥300 would make them High value")
@@ -82,7 +82,7 @@ def own_calls_form_sends_the_date(place: Place) -> None:
         change_rows(visit, [{"put_off": {"until": "2020-01-02", "at": instant(NOW), "by": "Mei", "note": "<b>away"}}])
         page = visit.open("follow-up").page
         page.route("**/v1/calls?id=*", lambda route: route.fulfill(json={}))
-        expect_text(visit, "tbody", "Put off until Jan 2, 2020 · Mei", "<b>away")
+        expect_text(visit, "tbody", "A call-back is due", "Put off until Jan 2, 2020 · Mei", "<b>away")
         page.get_by_role("button", name="Put off").first.click()
         with page.expect_request(lambda request: request.method == "POST") as sent:
             for date in ("2020-01-03", until):

@@ -87,14 +87,12 @@ extension CustomerDetails {
     private func rhythmLine() -> String {
         let metrics = metrics
         guard let gap = metrics.usualGap else { return "all orders were placed on one day" }
-        // Several orders on one day must not hide the pauses, so this mean is of the gaps between days with an order.
-        let orders = Int64(scored.scores.features(ordinal).ordersTotal)
-        let meanTenths = (metrics.typicalGapTenths ?? 0) * (orders - 1) / max(1, metrics.purchaseDays - 1)
+        if let mean = metrics.irregularGap(orders: Int64(scored.scores.features(ordinal).ordersTotal)) {
+            return "orders irregularly, every \(mean) days on average"
+        }
         switch metrics.purchaseDays {
         case ...2: return "ordered on only 2 days, \(gap.counted("day")) apart"
         case 3: return "ordered on only 3 days"
-        case _ where gap < 14 && meanTenths > 20 * gap:
-            return "orders irregularly, every \((meanTenths + 5) / 10) days on average"
         default: return gap == 1 ? "usually orders every day" : "usually orders every \(gap) days"
         }
     }

@@ -51,6 +51,15 @@ struct CustomerMetrics {
     /// The typical gap in tenths of a day, which is precise enough for display.
     var typicalGapTenths: Int64? { typicalGap.map { ($0 * 10 + 43_200_000) / CivilTime.millisecondsPerDay } }
 
+    /// Returns the mean gap in days of a customer who orders in bursts, and whose usual gap is therefore no habit. It
+    /// is nil for other customers.
+    func irregularGap(orders: Int64) -> Int64? {
+        guard let usualGap, usualGap < 14, purchaseDays > 3 else { return nil }
+        // Several orders on one day must not hide the pauses, so this mean is of the gaps between days with an order.
+        let meanTenths = (typicalGapTenths ?? 0) * (orders - 1) / (purchaseDays - 1)
+        return meanTenths > 20 * usualGap ? (meanTenths + 5) / 10 : nil
+    }
+
     func write(to json: JSONWriter, _ rules: Ruleset) {
         let exponent = rules.currencyExponent
         json.decimal("typical_gap_days", typicalGapTenths.map { Int128($0) }, digits: 1)

@@ -1,5 +1,6 @@
 // Builds the call lists that the page shows: regular customers, one-time buyers, and today's share of both. Unlike the
-// default follow-up list, they admit customers who are not late yet. `CallRanking` decides who is worth a call.
+// default follow-up list, the first two admit customers who are not late yet. `CallRanking` decides who is worth a
+// call, and today's list takes only those of them who are due or late.
 import Analysis
 import Engine
 import History
@@ -71,7 +72,8 @@ extension FollowUpEntries {
         }
         let earlierMarks = marks.before(today, in: zone)
         let (entry, key) = settled(by: marks)
-        var call = Call(entry: entry, kind: .init(purchaseDays: purchaseDays), morningKey: key)
+        var call = Call(entry: entry, kind: .init(purchaseDays: purchaseDays), morningKey: nil)
+        if key != nil && isDue(ordinal, entry) { call.morningKey = key }
         call.place =
             switch entry.status {
             case .open: key.map { (call.kind == .regular ? .regular : .oneTime, $0) }
@@ -79,7 +81,8 @@ extension FollowUpEntries {
             case .done: (.done, -(entry.mark?.at ?? 0))
             }
         guard let first = marks.all.dropFirst(earlierMarks.all.count).first else { return call }
-        call.morningKey = settled(by: earlierMarks).openKey
+        let morning = settled(by: earlierMarks)
+        call.morningKey = isDue(ordinal, morning.entry) ? morning.openKey : nil
         // An order after today's call hides where the customer stood. They still count as one of today's calls.
         if first.mark.at < features.lastOrder, zone.day(of: features.lastOrder) == today {
             (call.morningKey, call.kind) = (Call.firstOrdinaryKey, .init(purchaseDays: purchaseDays - 1))
@@ -87,11 +90,26 @@ extension FollowUpEntries {
         }
         return call
     }
+
+    /// Returns true if an open entry gives a reason to call the customer now.
+    private func isDue(_ ordinal: Int, _ entry: FollowUpEntry) -> Bool {
+        if entry.callBackDay != nil { return true }
+        switch entry.reason {
+        case .warning, .falling: return true
+        // An early customer has the reason `callBack` as soon as they are put off, which does not make them due.
+        case .callBack, .nearTop, .routine: return false
+        case .pastGap:
+            // The silence must also exceed the gap that the customer's row states.
+            let metrics = CustomerMetrics(ordinal, reader, entry.spend)
+            let features = reader.features(ordinal)
+            return features.recency > (metrics.irregularGap(orders: Int64(features.ordersTotal)) ?? 0)
+        }
+    }
 }
 
 /// Collects today's list from all shards.
 final class DayOfCalls: Sendable {
-    /// The number of calls in a day. It is exceeded only so that every call-back is made on its day.
+    /// The limit on the calls in a day. It is exceeded only so that every call-back is made on its day.
     private static let (regulars, oneTimeBuyers) = (10, 3)
     private static let maxCallBacks = 500
 
