@@ -339,7 +339,7 @@ def demo_portraits_of_a_customer_found_by_name(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("customers", "main tbody")
         name = visit.text("tbody .person:has(~ small)")
-        visit.page.get_by_label("Search by name or customer ID").fill(name)
+        visit.page.get_by_label("Search by name, phone or ID").fill(name)
         visit.page.keyboard.press("Enter")
         visit.answered("q=")
         go(visit, visit.page.get_by_role("link", name=name, exact=True).first)

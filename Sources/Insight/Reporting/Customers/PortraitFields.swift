@@ -22,6 +22,8 @@ package struct PortraitFields {
     private let visible: [Int]
     /// The visible contacts, ordered by how well they work as a display name.
     private let contacts: [Int]
+    /// The visible contacts that are names. The last name precedes the first, as in a Chinese name.
+    private let names: [Int]
     private let firstAndLastName: (first: Int, last: Int)?
     /// The members that the configuration uses. A row has a key for each ladder (segmentation), so a member is omitted
     /// if a ladder has the same name.
@@ -38,6 +40,8 @@ package struct PortraitFields {
         func contact(_ name: String) -> Int? { contacts.first { schema.attributes[$0].name == name } }
         (self.schema, self.visible, tagNames) = (schema, visible, rules.tags.map(\.source.name))
         self.contacts = contacts.sorted { (rank($0), $0) < (rank($1), $1) }
+        let fullName = ["last_name", "first_name"].compactMap(contact)
+        names = fullName + contacts.filter { rank($0) <= 1 && !fullName.contains($0) }
         firstAndLastName = contact("first_name").flatMap { first in contact("last_name").map { (first, $0) } }
         members = Member.allCases.filter { member in
             let isDeclared =
@@ -84,12 +88,17 @@ package struct PortraitFields {
         visible.compactMap { field in text(field, portrait).map { (schema.attributes[field].name, $0) } }
     }
 
-    /// Returns true if the search text occurs in a visible contact, or in the full name formed from the first and last
-    /// name.
-    func hasContact(matching search: SearchText, _ portrait: Portrait) -> Bool {
-        if contacts.contains(where: { portrait.text($0).map(search.isPart(ofContact:)) ?? false }) { return true }
-        guard firstAndLastName != nil, var name = displayName(portrait) else { return false }
-        return name.withUTF8 { search.isPart(ofContact: UnsafeRawBufferPointer($0)) }
+    /// Returns true if the search matches all names taken together, or one other visible contact. If all contacts were
+    /// taken together, "Store 1" would find every store with a 1 in its phone number.
+    func hasContact(matching matcher: SearchMatcher, _ portrait: Portrait) -> Bool {
+        for field in names {
+            if let name = portrait.text(field) { matcher.add(name) }
+        }
+        if matcher.takeMatch() { return true }
+        return contacts.contains { field in
+            guard !names.contains(field), let contact = portrait.text(field) else { return false }
+            return matcher.matches(contact)
+        }
     }
 
     // MARK: JSON

@@ -7,7 +7,7 @@ import Worker
 package struct Selection {
     package let reader: CustomerReader
     private let consent: CustomerReader?
-    private let search: (text: SearchText, fields: PortraitFields)?
+    private let search: (matcher: SearchMatcher, fields: PortraitFields)?
     private let orders: OrderFilter?
     private let hasFilters: Bool
     private let hasCondition: Bool
@@ -16,7 +16,9 @@ package struct Selection {
         let query = try criteria.compiled(for: shard, display)
         reader = CustomerReader(shard, query)
         consent = criteria.isContactable ? reader : nil
-        search = criteria.search.map { ($0, PortraitFields(query.rules, showsContacts: criteria.showsContacts)) }
+        search = criteria.search.map {
+            (SearchMatcher($0), PortraitFields(query.rules, showsContacts: criteria.showsContacts))
+        }
         orders = criteria.orders
         hasFilters = criteria.isContactable || criteria.search != nil || criteria.orders != nil
         hasCondition = criteria.source.condition != nil
@@ -57,9 +59,9 @@ package struct Selection {
     }
 
     private func matchesSearch(_ ordinal: Int) -> Bool {
-        guard let (text, fields) = search else { return true }
-        return reader.withID(ordinal, text.isPart(ofID:))
-            || reader.formerIDs(of: ordinal).contains { id in id.withUnsafeBytes { text.isPart(ofID: $0) } }
-            || fields.hasContacts && fields.hasContact(matching: text, reader.portrait(of: ordinal))
+        guard let (matcher, fields) = search else { return true }
+        return reader.withID(ordinal) { matcher.matches($0, isID: true) }
+            || reader.formerIDs(of: ordinal).contains { id in id.withUnsafeBytes { matcher.matches($0, isID: true) } }
+            || fields.hasContacts && fields.hasContact(matching: matcher, reader.portrait(of: ordinal))
     }
 }
