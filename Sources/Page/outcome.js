@@ -59,8 +59,8 @@ const dateField = (label, attributes) =>
 /** @type {(note?: ?string) => HTMLElement} */
 const noteField = note => field('note', t('outcome.note'), h('textarea', { id: 'dialog-note', name: 'note' }, note));
 
-/** @type {(id: string, values: Object<string, string>, replaces?: string) => Promise<void>} */
-async function save(id, { outcome, until, note }, replaces) {
+/** @type {(id: string, values: Object<string, string>, old?: Call) => Promise<void>} */
+async function save(id, { outcome, until, note }, old = {}) {
   const text = note.trim(),
     isNote = outcome === NOTE_ONLY;
   if (new TextEncoder().encode(text).length > MAX_NOTE_BYTES) throw new InvalidField('note', t('outcome.too.long'));
@@ -70,8 +70,9 @@ async function save(id, { outcome, until, note }, replaces) {
     until: until || undefined,
     outcome: (!isNote && outcome) || undefined,
     note: text || undefined,
+    previous_note: old.at && (old.note ?? ''),
   };
-  const { returns_on: returns } = await writeCall({ id, replaces }, call);
+  const { returns_on: returns } = await writeCall({ id, replaces: old.at }, call);
   if (returns) confirm(t('later.returns', { day: dated(returns) }));
   renew();
 }
@@ -95,15 +96,15 @@ export function editOutcome(id, { at, outcome, note, until }, mayCallBack = true
     noteField(note),
     mayCallBack && dateField(t('outcome.again'), { value: until }),
   ];
-  openDialog({ title: t('outcome.title', { id }), action: t('save'), fields }, values => save(id, values, at));
+  openDialog({ title: t('outcome.title', { id }), action: t('save'), fields }, values => save(id, values, { at, note }));
 }
 
 /** @type {(id: string, call: Call) => void} It asks first if a note would be lost. */
 export function removeCall(id, { at, note }) {
   const remove = async () => {
-    await writeCall({ id, at }, undefined, 'DELETE');
+    // If a colleague has added a note meanwhile, the server refuses, and the refreshed view shows the note.
+    await writeCall({ id, at, keep_note: !note }, undefined, 'DELETE').finally(renew);
     confirm(t('done.removed', { id }));
-    renew();
   };
   if (note) openDialog({ title: t('outcome.delete'), text: note, action: t('delete') }, remove);
   else remove().catch(error => confirm(addressAdvice(error.problem) ?? t('done.failed', { id })));

@@ -219,6 +219,71 @@ import Worker
         #expect(shown.objects("calls").map { $0["note"] == nil } == [true, true, true, true])
     }
 
+    /// Records a call to the customer "late", and returns the time of their newest entry.
+    @discardableResult
+    private func save(_ members: String, as user: String?, replacing at: String? = nil) throws -> String {
+        let parameters: [String: String] = at.map { ["replaces": $0] } ?? [:]
+        let request = HTTPRequest("/v1/calls", parameters, post: Array("{\(members)}".utf8))
+        _ = try shop.cockpit.addCall(to: "late", request, Principal(name: user, role: .editor))
+        return try shop.json("/v1/calls", ["id": "late"]).objects("calls").first?.string("at") ?? ""
+    }
+
+    /// Returns the author and the note of each entry of the customer "late", newest first.
+    private func signedNotes() throws -> [String] {
+        try shop.json("/v1/calls", ["id": "late"]).objects("calls").map {
+            "\($0.string("by") ?? ""):\($0.string("note") ?? "")"
+        }
+    }
+
+    @Test(arguments: ["", #","previous_note":"""#]) func noNoteOverwritesAColleagues(seen: String) throws {
+        let at = try save(#""done":true"#, as: "mei")
+        try save(#""done":true,"note":"a"\#(seen)"#, as: "mei", replacing: at)
+        try save(#""done":true,"note":"b"\#(seen)"#, as: "bo", replacing: at)
+        #expect(try signedNotes() == ["bo:b", "mei:a"])
+    }
+
+    @Test func theLaterOfTwoAccountsDecides() throws {
+        let (at, until) = (try save(#""done":true"#, as: "mei"), dayText(today + 5))
+        try save(#""done":true,"note":"b","previous_note":"""#, as: "bo", replacing: at)
+        try save(#""done":false,"until":"\#(until)","note":"a","previous_note":"""#, as: "mei", replacing: at)
+        #expect(try signedNotes() == ["mei:a", "bo:b", "mei:"])
+        #expect(try shop.json("/v1/calls", ["id": "late"]).string("returns_on") == until)
+    }
+
+    @Test(arguments: ["", "a"]) func aNamelessUserReplacesOnlyTheNoteThatTheySaw(seen: String) throws {
+        let at = try save(#""done":true,"note":"a""#, as: nil)
+        try save(#""done":true,"note":"b","previous_note":"\#(seen)""#, as: nil, replacing: at)
+        #expect(try signedNotes() == (seen == "a" ? [":b"] : [":b", ":a"]))
+    }
+
+    @Test func twoAccountsOfAnUnansweredCallAreOneTry() throws {
+        try called("late", daysAgo: 2, .noAnswer)
+        let at = try save(#""done":true,"outcome":"no_answer""#, as: "mei")
+        try save(#""done":true,"outcome":"no_answer","note":"b""#, as: "bo", replacing: at)
+        #expect(try signedNotes().count == 3 && ids("put-off") == ["late"])
+    }
+
+    @Test(arguments: ["", "a"]) func anUndoKeepsANoteThatItHasNotSeen(note: String) throws {
+        let at = try save(#""done":true,"note":"\#(note)""#, as: "mei")
+        var request = HTTPRequest("/v1/calls", ["id": "late", "at": at, "keep_note": "true"])
+        request.method = "DELETE"
+        #expect(shop.cockpit.handle(request).status == (note.isEmpty ? 200 : 409))
+        #expect(try signedNotes().isEmpty == note.isEmpty)
+    }
+
+    @Test func theOlderRouteKeepsAColleaguesNote() throws {
+        func mark(_ body: String, as user: String) throws -> [String] {
+            let request = HTTPRequest("/v1/follow-up/late", post: Array(body.utf8))
+            _ = try shop.cockpit.setFollowUpMark("late", request, Principal(name: user, role: .editor))
+            return try signedNotes()
+        }
+        #expect(try mark(#"{"done":true,"note":"a"}"#, as: "mei") == ["mei:a"])
+        #expect(try mark(#"{"done":true,"note":"b"}"#, as: "bo") == ["bo:b", "mei:a"])
+        #expect(try mark(#"{"done":false}"#, as: "bo") == ["mei:a"])
+        #expect(try mark(#"{"done":true,"note":"c"}"#, as: "mei") == ["mei:c", "mei:a"])
+        #expect(try mark(#"{"done":false}"#, as: "bo") == ["mei:c", "mei:a"])
+    }
+
     @Test func oneCallIsCorrectedOrDeleted() throws {
         try record("r10", #"{"done":true,"outcome":"no_answer"}"#)
         let at = try #require(try record("r10").objects("calls").first?.string("at"))

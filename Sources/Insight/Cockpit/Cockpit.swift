@@ -101,6 +101,8 @@ package final class Cockpit: Sendable {
 
     let shards: FollowedShards
     private let currentOptions: Mutex<Options>
+    /// Held from reading a customer's follow-up marks until they are changed, so that two users cannot interleave.
+    let markChanges = Mutex(())
     let sentCampaignCache = Mutex(SentCampaigns())
     let fitter: Fitter
     let profiles: ProfileLookup

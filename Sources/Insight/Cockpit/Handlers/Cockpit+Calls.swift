@@ -4,6 +4,7 @@ import HTTPServer
 import History
 import Model
 import Reporting
+import Synchronization
 
 extension Cockpit {
     func calls(of id: String, _ principal: Principal) throws(Problem) -> HTTPResponse {
@@ -12,6 +13,11 @@ extension Cockpit {
     }
 
     func addCall(to id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        try markChanges.withLock { _ throws(Problem) in try storeCall(of: id, request, by: principal.name) }
+        return try calls(of: id, principal)
+    }
+
+    private func storeCall(of id: String, _ request: HTTPRequest, by user: String?) throws(Problem) {
         let (store, body) = (try requireFollowUpStore(), try MarkRequest(request.body))
         let history = try callHistory(of: id)
         let replaced = request.parameters["replaces"] == nil ? nil : try call(named: "replaces", request, in: history)
@@ -20,9 +26,13 @@ extension Cockpit {
                 400, "the field 'until' is invalid",
                 "no list would show this customer: they have no order, may not be contacted, or fail cockpit.follow_up")
         }
-        let time = replaced?.mark.at ?? MarkRequest.time(after: history.marks.last?.mark)
+        let corrected = replaced.flatMap { body.mayCorrect($0.mark, in: history, as: user) ? $0 : nil }
+        let last = history.marks.last?.mark
+        // A second account of a call is no new call, so it does not start a new rest.
+        let nextTime: Int64 = replaced == nil ? MarkRequest.time(after: last) : (last?.at ?? 0) + 1
+        let time = corrected?.mark.at ?? nextTime
         // A corrected call keeps its caller and its occasion, and so does not settle a warning that came later.
-        let author = replaced == nil ? principal.name : replaced?.mark.by
+        let author = corrected == nil ? user : corrected?.mark.by
         let done = replaced.flatMap { $0.mark.isNoteOnly || $0.mark.putOffUntil != nil ? nil : $0.mark }
         let call = try body.mark(
             reason: done?.reason ?? history.reason, episode: done?.episode ?? history.episode, today: history.today,
@@ -36,14 +46,22 @@ extension Cockpit {
             ?? FollowUpMark(reason: FollowUpMark.noteOnly, episode: time, by: author, at: time, note: body.note)
         try changeMarks { () throws(DatabaseFailure) in
             try store.add(mark, of: history.id, keepsEarlier: true)
-            if let replaced { try store.remove(replaced.mark, of: replaced.id) }
+            if let corrected { try store.remove(corrected.mark, of: corrected.id) }
         }
-        return try calls(of: id, principal)
     }
 
     func deleteCall(of id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        let (store, call) = (try requireFollowUpStore(), try call(named: "at", request, in: callHistory(of: id)))
-        try changeMarks { () throws(DatabaseFailure) in try store.remove(call.mark, of: call.id) }
+        let (store, keepNote) = (try requireFollowUpStore(), request.parameters["keep_note"] ?? "false")
+        guard let keepsNote = Bool(keepNote) else {
+            throw .invalidParameter("keep_note", keepNote, "expected true or false")
+        }
+        try markChanges.withLock { _ throws(Problem) in
+            let entry = try call(named: "at", request, in: callHistory(of: id))
+            if keepsNote && entry.mark.note != nil {
+                throw Problem(409, "the entry has a note", "somebody may have added it meanwhile")
+            }
+            try changeMarks { () throws(DatabaseFailure) in try store.remove(entry.mark, of: entry.id) }
+        }
         return try calls(of: id, principal)
     }
 

@@ -6,6 +6,7 @@ import History
 import Intake
 import Model
 import Reporting
+import Synchronization
 import Threads
 import Worker
 
@@ -18,6 +19,8 @@ struct MarkRequest {
     var until: Int64?
     var outcome: FollowUpMark.Outcome?
     var note: String?
+    /// The note that the user saw on the entry that they correct. It is empty if they saw none.
+    var previousNote: String?
 
     init(_ body: [UInt8]) throws(Problem) {
         // The non-null members of the body. `text` is empty for objects and arrays.
@@ -33,6 +36,7 @@ struct MarkRequest {
             throw Problem(400, "the field 'done' is required", "expected {\"done\": true} or {\"done\": false}")
         }
         isDone = done
+        previousNote = members["previous_note"]?.text
         if let text = members["until"]?.text {
             guard !done, let day = CivilTime.day(text) else {
                 let advice = done ? "to put a follow-up off, send \"done\": false" : CivilTime.expectedDate
@@ -72,6 +76,16 @@ struct MarkRequest {
             outcome: outcome, note: note)
     }
 
+    /// Returns false if the request was made on an outdated view, or would change the note on a colleague's entry. It
+    /// then becomes a further entry, so that no note is lost or appears under another name.
+    func mayCorrect(_ mark: FollowUpMark, in history: CallHistory, as user: String?) -> Bool {
+        if let previousNote {
+            let isSuperseded = history.marks.contains { $0.mark.at > mark.at && $0.mark.settlesFollowUp }
+            if isSuperseded || previousNote != (mark.note ?? "") { return false }
+        }
+        return mark.by == user || mark.note == note
+    }
+
     /// Returns the time for a new mark. The newest mark decides, even if the clock has been set back.
     static func time(after last: FollowUpMark?) -> Int64 { max(TrustedClock.systemClocks().real, (last?.at ?? 0) + 1) }
 }
@@ -79,6 +93,12 @@ struct MarkRequest {
 extension Cockpit {
     /// Sets or removes a follow-up mark. `CustomerMarks` decides how long it applies.
     func setFollowUpMark(_ id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
+        try markChanges.withLock { _ throws(Problem) in try storeMark(of: id, request, by: principal.name) }
+        return HTTPResponse(204, "")
+    }
+
+    private func storeMark(of id: String, _ request: HTTPRequest, by user: String?) throws(Problem) {
+        func hasColleaguesNote(_ mark: FollowUpMark) -> Bool { mark.note != nil && mark.by != user }
         let followUpStore = try requireFollowUpStore()
         let body = try MarkRequest(request.body)
         guard let listed = try listedCustomer(Array(id.utf8), marks: followUpStore.marks) else {
@@ -88,19 +108,27 @@ extension Cockpit {
             )
         }
         let mark = try body.mark(
-            reason: listed.reason, episode: listed.episode, today: listed.today, by: principal.name,
+            reason: listed.reason, episode: listed.episode, today: listed.today, by: user,
             at: MarkRequest.time(after: listed.marks.last?.mark))
         try changeMarks { () throws(DatabaseFailure) in
-            if let mark { return try followUpStore.add(mark, of: listed.id) }
+            if let mark {
+                // A colleague's note moves to a key that the new mark cannot replace.
+                for (owner, old) in listed.marks where old.sequence == 0 && hasColleaguesNote(old) {
+                    try followUpStore.add(old, of: owner, keepsEarlier: true)
+                    try followUpStore.remove(old, of: owner)
+                }
+                return try followUpStore.add(mark, of: listed.id)
+            }
             for (owner, mark) in listed.marks {
-                // A call from /v1/calls stays in the customer's history.
+                // A call from /v1/calls stays in the customer's history, and so does a colleague's note.
                 var kept = mark
                 kept.reason = FollowUpMark.putBack
-                if mark.sequence > 0 { try followUpStore.add(kept, of: owner, keepsEarlier: true) }
+                if mark.sequence > 0 || hasColleaguesNote(mark) {
+                    try followUpStore.add(kept, of: owner, keepsEarlier: true)
+                }
                 try followUpStore.remove(mark, of: owner)
             }
         }
-        return HTTPResponse(204, "")
     }
 
     func requireFollowUpStore() throws(Problem) -> FollowUpStore {

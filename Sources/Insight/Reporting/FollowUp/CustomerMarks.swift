@@ -124,7 +124,7 @@ package struct CustomerMarks {
 
         if let day = last.mark.putOffUntil {
             if !hasOrdered(after: last.mark) { callBack(on: day) }
-        } else if needsAnotherTry(after: last.mark) {
+        } else if needsAnotherTry(after: last.mark, in: zone) {
             let day = zone.day(of: last.mark.at) + CustomerMarks.retryDays
             if !hasOrdered(after: last.mark) && isRecent { callBack(on: day) }
         } else if isRecent || !applying(to: entry.reason, named: name, episode: entry.episode, now: now).isEmpty {
@@ -135,10 +135,12 @@ package struct CustomerMarks {
 
     /// Returns true if the latest mark is an unanswered call that does not complete a round of `maxTries`. The
     /// customer's last order begins a new round, so only the calls on the same side of it count together.
-    private func needsAnotherTry(after last: FollowUpMark) -> Bool {
-        let tries = all.reversed().prefix {
+    private func needsAnotherTry(after last: FollowUpMark, in zone: ZoneTable) -> Bool {
+        let unanswered = all.reversed().prefix {
             $0.mark.outcome == .noAnswer && hasOrdered(after: $0.mark) == hasOrdered(after: last)
-        }.count
+        }
+        // Two users may have recorded the same call, so the calls of one day are one try.
+        let tries = Set(unanswered.map { zone.day(of: $0.mark.at) }).count
         return !tries.isMultiple(of: CustomerMarks.maxTries)
     }
 }
