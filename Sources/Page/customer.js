@@ -23,6 +23,7 @@ import {
   happening,
   lastDay,
   nameOf,
+  titleOf,
   heading,
   warningTag,
   fineMoney,
@@ -152,13 +153,13 @@ function who(c, ladder) {
       'div',
       {},
       h('p', { class: 'crumbs' }, back, icon('right', 12), nameOf(c) && h('bdi', {}, c.customer_id)),
-      h('h1', {}, h('bdi', {}, nameOf(c) ?? c.customer_id), warningTag(openWarnings(c)), refusalsOf(c)),
+      h('h1', {}, h('bdi', {}, titleOf(c)), warningTag(openWarnings(c)), refusalsOf(c)),
       h('p', { class: 'lead standing' }, standing),
       contactLinks(c),
       merges(c),
     ),
     null,
-    recordButton(c.customer_id, c.callHistory),
+    recordButton(c, c.callHistory),
     link && h('a', { href: link, target: '_blank', rel: 'noreferrer' }, icon('out', 14), t('crm')),
   );
 }
@@ -223,7 +224,7 @@ export default {
       return h('header', {}, h('h1', {}, rich('customer.unknown', { id: h('bdi', {}, id) })), h('p', {}, back));
     }
     if (c.being_merged === true && c.ladders.some(stand => stand.rung === null))
-      return h('header', {}, h('h1', {}, h('bdi', {}, nameOf(c) ?? c.customer_id)), merges(c));
+      return h('header', {}, h('h1', {}, h('bdi', {}, titleOf(c))), merges(c));
     const ladder = names.ladders[0]?.name,
       [first, ...others] = c.ladders.filter(stand => !isRepetition(stand.ladder, stand.rung)),
       worst = openWarning(c),
@@ -257,7 +258,7 @@ export default {
     // Whoever calls the customer needs these cards. The others are folded.
     const columns = [
       [c.orders_kept.length > 0 && card({ title: t('orders.kept'), note: ordersNote }, orders(c))],
-      [callsCard(c.customer_id, c.callHistory), preferencesCard(c)],
+      [callsCard(c, c.callHistory), preferencesCard(c)],
     ].filter(cards => cards.some(Boolean));
     return h(
       'div',

@@ -1,6 +1,6 @@
 // Shows whom to call and why: today's calls, and the whole lists behind them.
 import { names, ask, href, isFiles, may, outside, renew, scope } from './api.js';
-import { h, t, rich, icon, about, table, pages, note, named, nameOf, heading, warningTag } from './ui.js';
+import { h, t, rich, icon, about, table, pages, note, named, titleOf, heading, warningTag } from './ui.js';
 import { bestName, rungName, warningName, num, pct, money } from './ui.js';
 import { ago, day, dated, dayNumber, isPresent, moment } from './ui.js';
 import { exportActions } from './export.js';
@@ -56,13 +56,13 @@ function lastSeen({ last_event: seen, last_order: order }, now) {
 }
 
 // Records a call for all colleagues.
-async function tick(id) {
+async function tick(row) {
   try {
-    const [call] = (await writeCall({ id }, { done: true })).calls;
-    const undo = [t('undo'), () => removeCall(id, call)];
-    note(t('done.said', { id }), [t('outcome.add'), () => editOutcome(id, call)], undo);
+    const [call] = (await writeCall({ id: row.customer_id }, { done: true })).calls;
+    const undo = [t('undo'), () => removeCall(row, call)];
+    note(t('done.said', { id: titleOf(row) }), [t('outcome.add'), () => editOutcome(row, call)], undo);
   } catch (error) {
-    note(addressAdvice(error.problem) ?? t('done.failed', { id }));
+    note(addressAdvice(error.problem) ?? t('done.failed', { id: titleOf(row) }));
   }
   renew();
 }
@@ -73,10 +73,10 @@ function ticker(row) {
   const onclick = e => {
     // A double click must not undo the call that its first click has recorded.
     if (e.detail > 1) return null;
-    if (isDone) return removeCall(id, row.done ?? row.put_off);
+    if (isDone) return removeCall(row, row.done ?? row.put_off);
     // Whoever works through the list by keyboard goes on with the next one.
     e.currentTarget.closest('tr').nextElementSibling?.querySelector('.tick')?.focus();
-    return tick(id);
+    return tick(row);
   };
   const label = t(isDone ? 'done.undo' : 'done.mark', { id }),
     attributes = { class: `over button tick ${isDone ? 'on' : ''}`, 'aria-label': label, onclick };
@@ -85,8 +85,10 @@ function ticker(row) {
 
 function actions(row) {
   const id = row.customer_id,
+    // The focus is restored by label, and only an id is unique.
     label = t('later.title', { id }),
-    later = { class: 'over square', 'aria-label': label, title: label, onclick: () => putOff(id) };
+    title = t('later.title', { id: titleOf(row) }),
+    later = { class: 'over square', 'aria-label': label, title, onclick: () => putOff(row) };
   return [isOpen(row) && callButton(id, later, icon('wait')), ticker(row)];
 }
 
@@ -120,7 +122,7 @@ function headline(x, list, q) {
     [first] = left;
   if (!n) return heading(t('follow.nobody'), t('follow.nobody.note'));
   if (!first) return heading(t('follow.done'), t('follow.done.note', { n }), exports);
-  const name = h('bdi', {}, nameOf(first) ?? first.customer_id);
+  const name = h('bdi', {}, titleOf(first));
   return heading(
     t('now.left', { n: left.length }),
     left.length < n ? t('follow.progress', { done: n - left.length, n }) : t('follow.day', { x: money(x.shown.yearly_spend) }),
@@ -136,7 +138,7 @@ function explanation(row, x) {
   if (!isOpen(row))
     return [
       `${moment(call.at, x.as_of)} · `,
-      callWords(call, mayRecord() && row.customer_id),
+      callWords(call, mayRecord() && row),
       call.returns_on && !call.until && h('small', {}, t('later.returns', { day: dated(call.returns_on) })),
     ];
   return [

@@ -1,6 +1,6 @@
 // Records calls and notes, and shows them in the call lists and on a customer's page.
 import { ask, may, renew, session } from './api.js';
-import { h, t, card, icon, day, dated, dayNumber, note as confirm, DAY } from './ui.js';
+import { h, t, card, icon, day, dated, dayNumber, note as confirm, titleOf, DAY } from './ui.js';
 import { field, inputField, InvalidField, openDialog, selectField } from './dialog.js';
 import { addressAdvice } from './refusals.js';
 
@@ -77,16 +77,15 @@ async function save(id, { outcome, until, note }, old = {}) {
   renew();
 }
 
-/** @type {(id: string) => void} */
-export function putOff(id) {
+/** @type {(row: Object) => void} */
+export function putOff(row) {
   const fields = [dateField(t('later.date'), { required: true, value: inDays(7) }), noteField()];
-  openDialog({ title: t('later.title', { id }), text: t('later.note'), action: t('save'), fields }, values =>
-    save(id, values),
-  );
+  const title = t('later.title', { id: titleOf(row) });
+  openDialog({ title, text: t('later.note'), action: t('save'), fields }, values => save(row.customer_id, values));
 }
 
-/** @type {(id: string, call: Call, mayCallBack?: boolean) => void} Changes `call`, or adds it if it has no time. */
-export function editOutcome(id, { at, outcome, note, until }, mayCallBack = true) {
+/** @type {(row: Object, call: Call, mayCallBack?: boolean) => void} Changes `call`, or adds it if it has no time. */
+export function editOutcome(row, { at, outcome, note, until }, mayCallBack = true) {
   const options = [
     ['', t('outcome.none')],
     ...[...OUTCOMES, ...(at ? [] : [NOTE_ONLY])].map(name => [name, t(`outcome.${name}`)]),
@@ -96,23 +95,25 @@ export function editOutcome(id, { at, outcome, note, until }, mayCallBack = true
     noteField(note),
     mayCallBack && dateField(t('outcome.again'), { value: until }),
   ];
-  openDialog({ title: t('outcome.title', { id }), action: t('save'), fields }, values => save(id, values, { at, note }));
+  const title = t('outcome.title', { id: titleOf(row) });
+  openDialog({ title, action: t('save'), fields }, values => save(row.customer_id, values, { at, note }));
 }
 
-/** @type {(id: string, call: Call) => void} It asks first if a note would be lost. */
-export function removeCall(id, { at, note }) {
+/** @type {(row: Object, call: Call) => void} It asks first if a note would be lost. */
+export function removeCall(row, { at, note }) {
   const remove = async () => {
     // If a colleague has added a note meanwhile, the server refuses, and the refreshed view shows the note.
-    await writeCall({ id, at, keep_note: !note }, undefined, 'DELETE').finally(renew);
-    confirm(t('done.removed', { id }));
+    await writeCall({ id: row.customer_id, at, keep_note: !note }, undefined, 'DELETE').finally(renew);
+    confirm(t('done.removed', { id: titleOf(row) }));
   };
   if (note) openDialog({ title: t('outcome.delete'), text: note, action: t('delete') }, remove);
-  else remove().catch(error => confirm(addressAdvice(error.problem) ?? t('done.failed', { id })));
+  else remove().catch(error => confirm(addressAdvice(error.problem) ?? t('done.failed', { id: titleOf(row) })));
 }
 
-/** @type {(call: Call, id?: string) => Array} What happened and who recorded it. With an id, it can be changed. */
-export function callWords(call, id) {
+/** @type {(call: Call, row?: Object) => Array} What happened and who recorded it. With a row, it can be changed. */
+export function callWords(call, row) {
   const { by, outcome, note, until } = call,
+    id = row?.customer_id,
     plain = call.note_only ? 'outcome.note' : 'tab.done',
     what = [
       outcome ? t(`outcome.${outcome}`) : !until && t(plain),
@@ -120,7 +121,7 @@ export function callWords(call, id) {
     ].filter(Boolean),
     words = t(outcome || note ? 'outcome.edit' : 'outcome.add'),
     label = words + t('aside', { x: id }),
-    onclick = () => editOutcome(id, call);
+    onclick = () => editOutcome(row, call);
   return [
     h('b', {}, what.join(' · ')),
     by && h('bdi', {}, ` · ${by}`),
@@ -129,24 +130,24 @@ export function callWords(call, id) {
   ];
 }
 
-/** @type {(id: string, history: ?CallHistory) => ?HTMLElement} */
-export function recordButton(id, history) {
-  const onclick = () => editOutcome(id, { outcome: 'reached' }, history.may_call_back);
-  return history && mayRecord() ? callButton(id, { onclick }, t('calls.record')) : null;
+/** @type {(row: Object, history: ?CallHistory) => ?HTMLElement} */
+export function recordButton(row, history) {
+  const onclick = () => editOutcome(row, { outcome: 'reached' }, history.may_call_back);
+  return history && mayRecord() ? callButton(row.customer_id, { onclick }, t('calls.record')) : null;
 }
 
-/** @type {(id: string, history: ?CallHistory) => ?HTMLElement} Every call and note of one customer, newest first. */
-export function callsCard(id, history) {
+/** @type {(row: Object, history: ?CallHistory) => ?HTMLElement} Every call and note of one customer, newest first. */
+export function callsCard(row, history) {
   if (!history?.calls.length) return null;
   const line = call => {
     const label = t('delete') + t('aside', { x: day(call.at) }),
-      remove = { class: 'quiet square', 'aria-label': label, onclick: () => removeCall(id, call) };
+      remove = { class: 'quiet square', 'aria-label': label, onclick: () => removeCall(row, call) };
     return h(
       'li',
       {},
       h('time', {}, day(call.at)),
       h('div', {}, callWords(call)),
-      mayRecord() && callButton(id, remove, icon('close', 14)),
+      mayRecord() && callButton(row.customer_id, remove, icon('close', 14)),
     );
   };
   const note = history.returns_on && t('later.returns', { day: dated(history.returns_on) });

@@ -271,6 +271,7 @@ export const person = (id, cover, name) =>
   h('a', { class: `person ${cover ? 'cover' : ''}`, href: href('customers', {}, id) }, h('bdi', {}, name ?? id));
 // The customer's name, if the server sent one. A ladder that is called display_name replaces it with a rung.
 export const nameOf = row => (names.ladders.some(l => l.name === 'display_name') ? null : row.display_name) ?? null;
+export const titleOf = row => nameOf(row) ?? row.customer_id;
 // The link that covers a customer's row. The id follows a name, because names are not unique.
 export const named = (row, tag) => [
   person(row.customer_id, true, nameOf(row)),

@@ -94,6 +94,29 @@ def own_calls_form_sends_the_date(place: Place) -> None:
         page.unroute_all(behavior="ignoreErrors")
 
 
+def own_calls_dialogs_name_the_customer(place: Place) -> None:
+    """A title has the name instead of the id. A correction and an undo tell the server that they saw no note."""
+    named = {"display_name": "Ann <b>Lee"}
+    with Visit(place) as visit:
+        change_rows(visit, [named, named | {"customer_id": "b", "urgency": None, "done": {"at": instant(NOW)}}])
+        page = visit.open("follow-up").page
+        page.route("**/v1/calls?id=*", lambda route: route.fulfill(json={}))
+        page.get_by_role("button", name="Put off").click()
+        expect_text(visit, "dialog[open] h2", "Put off Ann <b>Lee")
+        page.keyboard.press("Escape")
+        page.get_by_role("button", name="Add outcome").click()
+        expect_text(visit, "dialog[open] h2", "Follow-up with Ann <b>Lee")
+        with page.expect_request(lambda request: request.method == "POST") as sent:
+            page.get_by_role("button", name="Save").click()
+        body = sent.value.post_data_json
+        expect(body == {"done": True, "previous_note": ""}, f"it sends {body}")
+        with page.expect_request(lambda request: request.method == "DELETE") as sent:
+            page.click(".tick.on")
+        expect("keep_note=true" in sent.value.url, f"it requests {sent.value.url}")
+        page.wait_for_load_state("networkidle")
+        page.unroute_all(behavior="ignoreErrors")
+
+
 def own_calls_are_written_once(place: Place) -> None:
     """A slow server gets one request for two taps. The button that deletes an entry says so."""
     later = {"urgency": None, "put_off": {"until": "2040-01-02", "at": instant(NOW)}}
