@@ -30,7 +30,7 @@ export function reason(row, now) {
     return t('reason.rising', { x: money(row.spend_total / row.orders_total), tier: bestName() });
   if (row.reason === 'falling' && row.due)
     return t('reason.falling', { tier: rungName(ladder.name, row[ladder.name]), day: day(row.due) });
-  if (row.put_off?.at) return t('reason.again', { fact: rhythm(row) });
+  if (row.put_off?.returns_on) return t('reason.again', { fact: rhythm(row) });
   if (['routine-call', 'call-back'].includes(row.reason)) {
     const recent = isPresent(now) ? 'reason.recent' : 'reason.recent.day';
     return t(isOneTime(row) ? 'reason.first' : recent, { fact: rhythm(row), when: ago(n, now) });

@@ -79,7 +79,8 @@ def own_calls_form_sends_the_date(place: Place) -> None:
     """The form refuses a day in the past, and a call-back shows the note that was left for it."""
     until = str(datetime.datetime.now(datetime.UTC).date() + datetime.timedelta(days=20))
     with Visit(place) as visit:
-        change_rows(visit, [{"put_off": {"until": "2020-01-02", "at": instant(NOW), "by": "Mei", "note": "<b>away"}}])
+        days = {"until": "2020-01-02", "returns_on": "2020-01-02"}
+        change_rows(visit, [{"put_off": days | {"at": instant(NOW), "by": "Mei", "note": "<b>away"}}])
         page = visit.open("follow-up").page
         page.route("**/v1/calls?id=*", lambda route: route.fulfill(json={}))
         expect_text(visit, "tbody", "A call-back is due", "Put off until Jan 2, 2020 · Mei", "<b>away")
