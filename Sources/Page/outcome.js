@@ -103,7 +103,7 @@ export function editOutcome(row, { at, outcome, note, until }, mayCallBack = tru
 export function removeCall(row, { at, note }) {
   const remove = async () => {
     // If a colleague has added a note meanwhile, the server refuses, and the refreshed view shows the note.
-    await writeCall({ id: row.customer_id, at, keep_note: !note }, undefined, 'DELETE').finally(renew);
+    await writeCall({ id: row.customer_id, at, keep_note: note ? undefined : 1 }, undefined, 'DELETE').finally(renew);
     confirm(t('done.removed', { id: titleOf(row) }));
   };
   if (note) openDialog({ title: t('outcome.delete'), text: note, action: t('delete') }, remove);

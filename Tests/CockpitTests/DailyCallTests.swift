@@ -265,7 +265,7 @@ import Worker
 
     @Test(arguments: ["", "a"]) func anUndoKeepsANoteThatItHasNotSeen(note: String) throws {
         let at = try save(#""done":true,"note":"\#(note)""#, as: "mei")
-        var request = HTTPRequest("/v1/calls", ["id": "late", "at": at, "keep_note": "true"])
+        var request = HTTPRequest("/v1/calls", ["id": "late", "at": at, "keep_note": "1"])
         request.method = "DELETE"
         #expect(shop.cockpit.handle(request).status == (note.isEmpty ? 200 : 409))
         #expect(try signedNotes().isEmpty == note.isEmpty)

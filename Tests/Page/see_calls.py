@@ -113,7 +113,7 @@ def own_calls_dialogs_name_the_customer(place: Place) -> None:
         expect(body == {"done": True, "previous_note": ""}, f"it sends {body}")
         with page.expect_request(lambda request: request.method == "DELETE") as sent:
             page.click(".tick.on")
-        expect("keep_note=true" in sent.value.url, f"it requests {sent.value.url}")
+        expect("keep_note=1" in sent.value.url, f"it requests {sent.value.url}")
         page.wait_for_load_state("networkidle")
         page.unroute_all(behavior="ignoreErrors")
 

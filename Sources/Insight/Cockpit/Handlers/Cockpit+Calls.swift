@@ -51,13 +51,13 @@ extension Cockpit {
     }
 
     func deleteCall(of id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        let (store, keepNote) = (try requireFollowUpStore(), request.parameters["keep_note"] ?? "false")
-        guard let keepsNote = Bool(keepNote) else {
-            throw .invalidParameter("keep_note", keepNote, "expected true or false")
+        let (store, keepNote) = (try requireFollowUpStore(), request.parameters["keep_note"])
+        if let keepNote, keepNote != "1" {
+            throw .invalidParameter("keep_note", keepNote, "expected 1")
         }
         try markChanges.withLock { _ throws(Problem) in
             let entry = try call(named: "at", request, in: callHistory(of: id))
-            if keepsNote && entry.mark.note != nil {
+            if keepNote != nil && entry.mark.note != nil {
                 throw Problem(409, "the entry has a note", "somebody may have added it meanwhile")
             }
             try changeMarks { () throws(DatabaseFailure) in try store.remove(entry.mark, of: entry.id) }
