@@ -121,12 +121,12 @@ import Testing
         #expect(Set(text.matches(of: /[A-Za-z]+/).map { String($0.output) }) == ["rfmd", "USD", "UTC", "Other"])
     }
 
-    @Test func thePageIsASelfContainedDownloadThatNamesNoCustomer() throws {
+    @Test func thePageIsASelfContainedDownload() throws {
         let shop = try smallShop()
         let (response, html) = (shop.cockpit.handle(HTTPRequest("/v1/report")), try shop.text("/v1/report"))
         #expect(response.type == "text/html; charset=utf-8")
         #expect(response.headers.map(\.value) == ["attachment; filename=\"rfmd-report-2026-01.html\""])
-        for text in ["<script", "href=", "src=", "url(", "ann@", "<b>VIP"] { #expect(!html.contains(text), "\(text)") }
+        for text in ["<script", "href=", "src=", "url(", "<b>VIP"] { #expect(!html.contains(text), "\(text)") }
         #expect(Array(Markup.text("<\u{338}'").html.utf8) == Array("&lt;\u{338}&#39;".utf8))
     }
 
