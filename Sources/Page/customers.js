@@ -5,36 +5,55 @@ import { exportActions } from './export.js';
 import { campaignActions } from './one-off.js';
 import { noModel } from './fit.js';
 import { moved } from './selection.js';
+import { daysName } from './periods.js';
+import { signed } from './shift.js';
 import { riskText } from './risk.js';
 import { ruleForm } from './filter-bar.js';
 import { newSegmentButton, segmentActions, segmentDescription } from './segments.js';
 
 const usual = () => `-spend(${days()}d)`;
+// The order by change ends when its filter is removed.
+const sortOf = q => (q.sort && (q.split || !q.sort.endsWith('split_change')) ? q.sort : usual());
 
 const backTo = q => h('p', {}, h('a', { class: 'text', href: href('customers', { ...q, rule: null }) }, t('customer.back')));
 
+const number = (head, sort, cell, kind = 'hide-s') => ({ head, sort, cell, num: true, class: kind });
+
+// The amounts behind a row of the overview's waterfall.
+function changeColumns(split) {
+  const [, before, now] = split.split(','),
+    amount = x => (x === null ? '–' : money(x));
+  return [
+    number(daysName(before), null, r => amount(r.split_before), 'm-c'),
+    number(daysName(now), null, r => amount(r.split_now), 'm-d'),
+    number(t('change'), 'split_change', r => h('b', {}, r.split_change === null ? '–' : signed(+r.split_change, money)), 'm-b'),
+  ];
+}
+
 // The sort order names a column's expression, with "-" for falling.
-function columns({ rows, fit, as_of: now }, sort) {
+function columns({ rows, fit, as_of: now }, sort, split) {
   const [ladder] = names.ladders,
     n = days(),
     spend = r => r.spend[`${n}d`],
-    number = (head, sort, cell, kind = 'hide-s') => ({ head, sort, cell, num: true, class: kind }),
     // The total is shown only if it says more than the column beside it.
     hasTotal = sort.endsWith('spend_total') || rows.some(r => +r.spend_total !== +spend(r));
-  return [
-    { head: t('customer'), class: 'm-a', sort: 'customer_id', cell: r => named(r, warningTag(r.warnings)) },
-    ladder && { head: ladderName(ladder.name), class: 'm-c', cell: r => rung(ladder.name, r[ladder.name]) },
-    number(t('last.order'), 'recency', r => ago(r.recency, now), 'm-d'),
+  const spendColumns = [
     number(t('orders.in', { n }), `-orders(${n}d)`, r => num(r.orders[`${n}d`])),
     number(t('spend.in', { n }), usual(), r => h('b', {}, money(spend(r))), 'm-b'),
     hasTotal && number(t('feature.spend_total'), '-spend_total', r => money(r.spend_total), 'hide-s hide-m'),
+  ];
+  return [
+    { head: t('customer'), class: 'm-a', sort: 'customer_id', cell: r => named(r, warningTag(r.warnings)) },
+    ladder && { head: ladderName(ladder.name), class: split ? 'hide-s' : 'm-c', cell: r => rung(ladder.name, r[ladder.name]) },
+    number(t('last.order'), 'recency', r => ago(r.recency, now), split ? 'hide-s' : 'm-d'),
+    ...(split ? changeColumns(split) : spendColumns),
     !fit.no_model &&
       number(t('risk.in', { n: fit.horizon }), '-churn_risk', r => (r.recency === null ? '–' : riskText(r.scores.churn_risk))),
   ].filter(Boolean);
 }
 
 function header({ total, sum }, q) {
-  const selection = { where: filter(q).where, q: q.q, ...moved(q), sort: q.sort ?? usual() },
+  const selection = { where: filter(q).where, q: q.q, ...moved(q), sort: sortOf(q) },
     segment = chosenSegment(q),
     portrait = href('portraits', { ...q, sort: null, page: null });
   return heading(
@@ -54,7 +73,7 @@ export default {
   // A refused rule is an answer too: it is shown below its field.
   async load({ q }) {
     const { where, shift } = filter(q),
-      sort = q.sort ?? usual();
+      sort = sortOf(q);
     try {
       return await ask('customers', {
         where,
@@ -74,7 +93,7 @@ export default {
   figures: (x, { q }) => x.refusal || x.total || Object.keys(q).length,
   render(x, { q }) {
     if (x.refusal) return h('div', { class: 'stack' }, heading(t('rule.refused')), ruleForm(q, x.refusal), backTo(q));
-    const sort = q.sort ?? usual(),
+    const sort = sortOf(q),
       { where } = filter(q);
     const order = (c, sorted) => {
       const next = sorted ? (sort.startsWith('-') ? sort.slice(1) : `-${sort}`) : c.sort;
@@ -88,7 +107,7 @@ export default {
         'section',
         { class: 'card' },
         x.rows.length
-          ? table(columns(x, sort), x.rows, { caption: t('nav.customers'), sort, order })
+          ? table(columns(x, sort, q.split), x.rows, { caption: t('nav.customers'), sort, order })
           : h(
               'p',
               { class: 'none' },

@@ -27,7 +27,7 @@ import { isOpen, reason } from './follow-up.js';
 import { problemNotice, stopWords } from './operations.js';
 import { dayCount, during, period, periodName, periodControl, periodDates } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
-import { guestsSentence, revenueCard, shiftNotes, shiftSentence } from './shift.js';
+import { guestsSentence, lengthsSentence, moversCard, revenueCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
 
@@ -112,15 +112,15 @@ function figures(x, q) {
   );
 }
 
-// The first sentence is the largest real change. Without one, it says what came in.
+// The first sentence states a large change. Without one, it says what came in.
 function headline(x) {
   const { value } = x.kpis.find(k => k.id === 'revenue'),
     shift = shiftSentence(x.change);
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: t('during', { days: periodName(x.period) }) });
-  const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : x.change && t('shift.none'),
+  const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : lengthsSentence(x),
     // The first tile has the revenue. It is repeated only as the start of a sentence on the guests' amount.
-    lead = [shift ? x.guests?.revenue > 0 && revenue : verdict, guestsSentence(x.guests)].filter(Boolean);
+    lead = [verdict, shift && x.guests?.revenue > 0 && revenue, guestsSentence(x.guests)].filter(Boolean);
   return [shift ?? revenue, lead.length > 0 && lead.join(' ')];
 }
 
@@ -330,6 +330,7 @@ export default {
       runningNotice(x.reconstruction),
       figures(x, q),
       revenueCard(x),
+      moversCard(x, q),
       x.alerts.length ? alerts(x, q) : null,
       calls && queue(x),
       h('div', { class: 'columns half' }, main && tierShares(main, x), chart),

@@ -49,12 +49,13 @@ const parts = ({ revenue, new_revenue: fresh }) =>
 
 /**
  * Describes the latest whole month, or else the latest.
- * @type {(response: {months: Month[], within_noise: boolean, filter?: Object}) => HTMLElement}
+ * @type {(response: {months: Month[], within_noise: boolean, large_change: boolean, filter?: Object}) => HTMLElement}
  */
-function headline({ months, within_noise: isNoise, filter }) {
+function headline({ months, within_noise, large_change, filter }) {
   const month = months.findLast(m => m.complete) ?? months.at(-1),
     { revenue, growth, year_before: before, new_revenue: fresh } = month,
     period = month.complete ? t('during', { days: longName(month.month) }) : during(`${month.from}..${month.to}`),
+    isNoise = within_noise && !large_change,
     isWithheld = filter?.selects_on_behaviour,
     isChanged = Math.abs(growth) >= 0.0005 && !isNoise && !isWithheld,
     isPerDay = isChanged && dayCount(months[months.indexOf(month) - 1]) !== dayCount(month),

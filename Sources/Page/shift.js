@@ -1,52 +1,58 @@
-// The change in revenue against the earlier period: the overview's first sentence, and the card that explains it.
+// The change in revenue against the earlier period: the overview's first sentence, and the cards that explain it.
 // The server decides what the sentence says, so that the monthly report says the same.
-import { behind } from './api.js';
-import { h, t, rich, card, fieldName, pct, money, shortMoney } from './ui.js';
+import { behind, href } from './api.js';
+import { h, t, rich, card, choices, person, fieldName, pct, money, shortMoney } from './ui.js';
 import { revenueByDay } from './charts.js';
-import { dateRange } from './periods.js';
+import { dateRange, dayCount } from './periods.js';
 
 /**
- * @typedef {{field: string, value: string, measure: string, now: number, before: number, growth: ?number,
- *   switched: boolean}} Cause
+ * @typedef {{field?: string, value?: string, customer_id?: string, display_name?: ?string, now: number, before: number,
+ *   leading: boolean}} Mover
  * @typedef {{revenue: number, orders: number}} Totals
- * @typedef {{significant: boolean, growth: number, per_day: boolean, subject: string, now: Totals, before: Totals,
- *   headline: {phrase: string, causes: Cause[], from: Cause[]}[], causes: Cause[], counterparts: Cause[],
+ * @typedef {{growth: number, per_day: boolean, subject: string, now: Totals, before: Totals,
+ *   headline: {phrase: string}[], movers: {field: ?string, gained: Mover[], lost: Mover[]}[],
  *   split: {part: string, customers: number, change: number}[], from_orders: number, from_order_size: number}} Change
  */
 
-const signed = (x, format) => `${x > 0 ? '+' : x < 0 ? '−' : ''}${format(Math.abs(x))}`;
+const MOVERS_SHOWN = 3;
+
+export const signed = (x, format) => `${x > 0 ? '+' : x < 0 ? '−' : ''}${format(Math.abs(x))}`;
 const tone = x => (x < 0 ? 'worse' : x > 0 ? 'better' : null);
-const isNews = change => Boolean(change?.headline.length);
+const isShown = change => change?.movers.length > 0;
 
 /** @type {(growth: number, isPerDay: boolean) => string} */
 const growthText = (growth, isPerDay) =>
   isPerDay ? t('shift.per.day', { x: signed(growth, pct) }) : signed(growth, pct);
 const causeLink = cause => h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value));
-
-/** @type {(cause: Cause, change: Change, field?: string) => Array} */
-function causeName(cause, change, field = fieldName(cause.field)) {
-  const x = cause.growth === null ? t('shift.from.nothing') : growthText(cause.growth, change.per_day);
-  return rich(`shift.cause.${cause.measure}`, { field, value: causeLink(cause), x });
-}
+const moverLink = row => (row.field ? causeLink(row) : person(row.customer_id, false, row.display_name));
+const moverField = ({ field }) => (field ? fieldName(field) : t('customer'));
 
 /** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
 export function shiftSentence(change) {
-  if (!isNews(change)) return null;
-  const named = cause =>
-    rich('shift.named', { cause: h('span', {}, causeName(cause, change, fieldName(cause.field).toLowerCase())) });
-  const clause = ({ phrase, causes, from }) => {
-    const name = from.length ? causeLink : named,
-      list = some => h('span', {}, some.map((cause, index) => [index ? t('shift.and') : null, name(cause)]));
-    return rich(`shift.${phrase}`, {
-      what: t(`shift.subject.${change.subject}`),
-      x: pct(Math.abs(change.growth)),
-      causes: list(causes),
-      from: list(from),
-      field: fieldName(from[0]?.field)?.toLowerCase(),
-    });
-  };
-  return [change.headline.map(clause), t('full.stop').trim()];
+  if (!change?.headline.length) return null;
+  const { headline, movers, subject, now, before } = change,
+    size = Math.abs(now.revenue - before.revenue),
+    what = t(`shift.subject.${subject.replace('daily', 'revenue')}`),
+    cause = movers.flatMap(each => [...each.gained, ...each.lost]).find(each => each.leading);
+  return [
+    t(`shift.${headline[0].phrase}`, { what, x: shortMoney(size), share: pct(size / before.revenue) }),
+    headline[1]?.phrase === 'but.guests' ? t('shift.but.guests') : null,
+    cause
+      ? rich('shift.cause', {
+          x: signed(cause.now - cause.before, shortMoney),
+          field: moverField(cause).toLowerCase(),
+          value: moverLink(cause),
+        })
+      : null,
+    t('full.stop').trim(),
+  ];
 }
+
+/** @type {(overview: Object) => ?string} The headline compares plain sums, so this gives the change per day. */
+export const lengthsSentence = ({ change, period, comparison }) =>
+  change?.per_day
+    ? t('shift.lengths', { a: dayCount(period), b: dayCount(comparison), x: signed(change.growth, x => pct(x, 1)) })
+    : null;
 
 /**
  * Returns the sentence on the orders that have no customer, or null if there are none.
@@ -64,12 +70,12 @@ export function guestsSentence(guests) {
   });
 }
 
-const row = (name, detail, difference, format = money) =>
+const row = (name, detail, difference) =>
   h(
     'li',
     {},
     h('span', {}, name, ' ', h('small', {}, detail)),
-    h('b', { class: tone(difference) }, signed(difference, format)),
+    h('b', { class: tone(difference) }, signed(difference, money)),
   );
 
 /** @type {(change: Change, periods: {period: Object, comparison: Object}) => HTMLElement} From one total to the other. */
@@ -87,6 +93,7 @@ function waterfall({ split, now, before }, { period, comparison }) {
     );
   const total = (days, { revenue }) =>
     h('li', {}, h('span', {}, dateRange(days)), bar(0, revenue), h('b', {}, money(revenue)));
+  const list = part => behind({ moved: { ...part.moved, sort: part.change < 0 ? 'split_change' : '-split_change' } });
   const step = ({ part, from, to }) =>
     h(
       'li',
@@ -94,7 +101,7 @@ function waterfall({ split, now, before }, { period, comparison }) {
       h(
         'span',
         {},
-        part.customers ? h('a', { class: 'cover', href: behind(part) }, t(`shift.${part.part}`)) : t(`shift.${part.part}`),
+        part.customers ? h('a', { class: 'cover', href: list(part) }, t(`shift.${part.part}`)) : t(`shift.${part.part}`),
         ' ',
         h('small', {}, t('n.customers', { n: part.customers })),
       ),
@@ -126,38 +133,36 @@ function chart({ period, comparison, revenue_by_day: now, revenue_by_day_before:
   );
 }
 
-/** @type {(overview: Object) => ?HTMLElement} The chart, and beside it the parts of a change that is worth naming. */
+/** @type {(overview: Object) => ?HTMLElement} The chart, and beside it the parts of the change. */
 export function revenueCard(overview) {
   const { change } = overview,
     days = chart(overview);
-  if (!isNews(change)) return days && card({ title: t('overview.by.day') }, days);
-  const listed = [...change.causes, ...change.counterparts],
-    // The list is left out if it would only repeat the headline.
-    addsToHeadline = listed.length > change.headline.flatMap(clause => [...clause.causes, ...clause.from]).length;
-  const causeRow = cause =>
-    row(
-      causeName(cause, change),
-      cause.switched ? t('shift.same.customers') : null,
-      cause.now - cause.before,
-      cause.measure === 'revenue' ? money : n => t('n.orders', { n }),
-    );
-  return card(
-    { title: t('shift'), note: change.per_day ? t('shift.lengths') : null, kind: 'shift' },
-    days,
-    h(
-      'div',
-      {},
-      waterfall(change, overview),
-      addsToHeadline ? [h('h3', {}, t('shift.where')), h('ul', {}, listed.map(causeRow))] : null,
-    ),
-  );
+  if (!isShown(change)) return days && card({ title: t('overview.by.day') }, days);
+  return card({ title: t('shift'), kind: 'shift' }, days, waterfall(change, overview));
+}
+
+/** @type {(overview: Object, q: Object<string, string>) => ?HTMLElement} Who gained and lost most, in the field `q.by`. */
+export function moversCard({ change }, q) {
+  if (!isShown(change)) return null;
+  const chosen = change.movers.find(each => each.field === q.by) ?? change.movers[0],
+    options = change.movers.map(each => [moverField(each), href('overview', { ...q, by: each.field }), each === chosen]),
+    line = each => row(moverLink(each), `${money(each.before)} → ${money(each.now)}`, each.now - each.before),
+    shown = q.movers === 'all' ? Infinity : MOVERS_SHOWN,
+    list = rows => (rows.length ? h('ul', {}, rows.slice(0, shown).map(line)) : '–'),
+    side = key => h('div', {}, h('h3', {}, t(`shift.${key}`)), list(chosen[key])),
+    title = t('shift.movers');
+  const more = [
+    Math.max(chosen.gained.length, chosen.lost.length) > shown &&
+      h('a', { class: 'text', href: href('overview', { ...q, movers: 'all' }) }, t('shift.more')),
+    options.length > 1 && choices(title, options),
+  ];
+  return card({ title, kind: 'shift movers', more }, side('gained'), side('lost'));
 }
 
 /** @type {(change: ?Change) => Array} Returns the sentences for the view's disclosure. */
 export const shiftNotes = change =>
-  isNews(change) && [
+  isShown(change) && [
     t('shift.how', { orders: signed(change.from_orders, money), size: signed(change.from_order_size, money) }),
     t('shift.kinds'),
-    change.causes.some(cause => cause.switched) && t('shift.same.customers.note'),
-    change.causes.some(cause => cause.measure === 'orders') && t('shift.no.amounts'),
+    t('shift.no.amounts'),
   ];

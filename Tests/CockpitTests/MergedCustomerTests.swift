@@ -46,6 +46,20 @@ import Testing
         engine.finishSlice(advancingTo: TestShop.now)
     }
 
+    @Test func aMergedOrErasedCustomerLeavesTheLosersAtOnce() throws {
+        let aggregates = try shop.cockpit.aggregatesCache.current()
+        let (opening, yesterday) = (aggregates.days.opening, aggregates.today - 1)
+        let periods = PeriodPair(yesterday...yesterday, earlier: opening...opening)
+        func losers() throws -> [String]? {
+            try shop.cockpit.revenueChange(aggregates, periods)?.customerIDs.map { String(decoding: $0, as: UTF8.self) }
+        }
+        #expect(try losers() == ["c0", "c1", "c2", "c3", "c4"])
+        merge("c0", into: "c5")
+        #expect(try losers() == ["c5", "c1", "c2", "c3", "c4"])
+        erase("c1")
+        #expect(try losers() == ["c5", "c2", "c3", "c4"])
+    }
+
     private func listed(_ parameters: [String: String]) throws -> [String] {
         try shop.json("/v1/customers", parameters).objects("rows").compactMap { $0.string("customer_id") }
     }

@@ -57,7 +57,7 @@ extension Route {
 
         // Reports.
         Route(.get, "/v1/overview", parameters: ["period", "compare", "where"], role: .viewer, compatibility: .legacy) {
-            call throws(Problem) in try call.cockpit.overview(call.request)
+            call throws(Problem) in try call.cockpit.overview(call.request, call.principal)
         },
         Route(.get, "/v1/tiers", parameters: ["period", "ladder", "where"], role: .viewer, compatibility: .legacy) {
             call throws(Problem) in try call.cockpit.tiers(call.request)
@@ -78,7 +78,7 @@ extension Route {
             call throws(Problem) in try call.cockpit.changes(call.request, call.principal)
         },
         Route(.get, "/v1/report", parameters: ["month", "lang", "as", "where", "filter_name"], role: .viewer) {
-            call throws(Problem) in try call.cockpit.monthlyReport(call.request)
+            call throws(Problem) in try call.cockpit.monthlyReport(call.request, call.principal)
         },
 
         // Customers.

@@ -14,7 +14,13 @@ extension Cockpit {
         else { return nil }
         // Both periods are over, so a new scan is needed at once only if a late order or a refund changed their totals.
         let key = "\(aggregates.today) \(periods) \(now) \(before) \(aggregates.filter?.condition ?? "")"
-        var change = try aggregatesCache.changes.value(key, requiresFresh: false) { () throws(Problem) in
+        // A customer who has since been erased or merged must not be named.
+        func isCurrent(_ cached: RevenueChange?) -> Bool {
+            let ids = cached?.customerIDs ?? []
+            return shards.existing(ids, onlyContactable: false).count == ids.count
+        }
+        var change = try aggregatesCache.changes.value(key, requiresFresh: true, isCurrent: isCurrent) {
+            () throws(Problem) in
             let display = try displayFit()
             return RevenueChange(aggregates, periods) { count(into: $0, aggregates, display) }
         }

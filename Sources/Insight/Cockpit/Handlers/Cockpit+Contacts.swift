@@ -87,6 +87,12 @@ extension Cockpit {
         return lookUp(ids, resolvesFormerIDs: true) { $0.fields.displayName($0.portrait) }.found
     }
 
+    /// Like `displayNames`, but for a document that is passed on, so no other contact stands in for a name.
+    func properNames(of ids: [[UInt8]], for principal: Principal) -> [[UInt8]: String] {
+        guard principal.canEdit else { return [:] }
+        return lookUp(ids, resolvesFormerIDs: true) { $0.fields.properName($0.portrait) }.found
+    }
+
     /// Calls `read` for each customer with one of these ids. If `resolvesFormerIDs` is true, a merged id resolves to the
     /// customer that it was merged into. `openMerges` counts the customers who are waiting for another id's state.
     private func lookUp<Value: Sendable>(

@@ -6,7 +6,7 @@ import Reporting
 import Rules
 
 extension Cockpit {
-    func monthlyReport(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+    func monthlyReport(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         let language = try ReportWording.Language(parameter: request.parameters["lang"])
         if let format = request.parameters["as"], format != "text" {
             throw .invalidParameter("as", format, "expected text")
@@ -29,11 +29,13 @@ extension Cockpit {
         let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: report.previous)
         let guests = GuestRevenue(options.guestSales(), periods, shown)
+        var change = try revenueChange(aggregates, periods, guests)
+        if let ids = change?.customerIDs { change?.names = properNames(of: ids, for: principal) }
         var page = MonthlyReportPage(
             report: report, accuracy: accuracy,
             campaigns: CampaignsSection(isWhole ? try campaigns() : [], in: period.days, aggregates.rules.zone, words),
             findings: isWhole ? try ruleFindings(daily, in: period.days, accuracy) : [], words: words,
-            change: try revenueChange(aggregates, periods, guests))
+            change: change)
         page.guests = guests
         page.shop = options.shopName
         page.cockpitURL = options.publicURL

@@ -58,7 +58,7 @@ extension Cockpit {
             lastWholeDay: daily.aggregates.lastWholeDay)
     }
 
-    func overview(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+    func overview(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         let comparison = try Period.Comparison(parameter: request.parameters["compare"])
         let daily = try dailyAggregates(request)
         let period = try period(request, daily)
@@ -67,10 +67,14 @@ extension Cockpit {
         let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: period.days(comparedBy: comparison))
         let guests = GuestRevenue(options.guestSales(), periods, shown)
+        var change = try revenueChange(daily.aggregates, periods, guests)
+        if let ids = change?.customerIDs {
+            change?.names = displayNames(of: ids, daily.aggregates.rules, for: principal) ?? [:]
+        }
         var overview = Overview(
             daily: shown, period: period, comparison: comparison, heldBackRefit: options.heldBackRefit(),
             sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
-            change: try revenueChange(daily.aggregates, periods, guests))
+            change: change)
         overview.guests = guests
         let past = try reconstructedPast(Array(shown.sources.values))
         return try readHistory { () throws(DatabaseFailure) in
@@ -128,6 +132,7 @@ extension Cockpit {
             daily.aggregates.metadata.write(to: json)
             daily.aggregates.writeFilter(omitting: daily.omittedOrders, to: json)
             json.bool("within_noise", change?.isReal == false)
+            json.bool("large_change", change?.isLarge == true)
             RevenueReport(daily: daily).write(to: json)
         }
     }

@@ -66,9 +66,15 @@ package struct OrderBreakdown: Mergeable {
     }
 
     /// One customer's orders.
-    fileprivate struct Purchases {
+    struct Purchases {
         var now = OrderDays.Totals()
         var before = OrderDays.Totals()
+        /// The day of their first order ever.
+        var firstDay = Int64.max
+        /// Whether orders of either period may have been rolled up.
+        var hasRolledUp = false
+
+        var difference: Int128 { now.revenue - before.revenue }
 
         mutating func add(net: Int64, isRecent: Bool) {
             let order = OrderDays.Totals(revenue: Int128(net), orders: 1)
@@ -80,6 +86,7 @@ package struct OrderBreakdown: Mergeable {
     let earlier: DayRange
     private let regionField: Int?
     private(set) var all = OrderChange()
+    private(set) var customers = Movers()
     private(set) var kinds: [CustomerKind: OrderChange] = [:]
     private(set) var parts: [SplitPart: OrderChange] = [:]
     /// If set, only the customers who ordered this value in either period are counted, and only in its dimension.
@@ -105,29 +112,22 @@ package struct OrderBreakdown: Mergeable {
             if hasOrdered(text, in: dimension, portrait) { count(dimension, of: portrait) }
             return
         }
-        let (days, earlier, rolledUp) = (days, earlier, reader.rolledUpDays(of: ordinal))
-        var (purchases, firstDay) = (Purchases(), rolledUp?.lowerBound ?? .max)
-        func add(_ day: Int64, _ net: Int64) {
-            firstDay = min(firstDay, day)
-            if days.contains(day) || earlier.contains(day) { purchases.add(net: net, isRecent: days.contains(day)) }
-        }
-        reader.forEachOrder(of: ordinal) { day, net, isCounted in if isCounted { add(day, net) } }
-        if let rolledUp, rolledUp.overlaps(days) || rolledUp.overlaps(earlier) {
-            hasAllDimensions = false
-            reader.forEachArchivedOrder(of: ordinal, add)
-        }
+        let periods = PeriodPair(days, earlier: earlier)
+        let purchases = Self.purchases(of: ordinal, reader, periods)
+        if purchases.hasRolledUp { hasAllDimensions = false }
         let part = SplitPart(
-            orderedNow: purchases.now.orders > 0, orderedBefore: purchases.before.orders > 0, firstDay: firstDay,
-            PeriodPair(days, earlier: earlier))
+            orderedNow: purchases.now.orders > 0, orderedBefore: purchases.before.orders > 0,
+            firstDay: purchases.firstDay, periods)
         guard let part else { return }
         let kind: CustomerKind =
             switch part {
             case .both: .returning
             case .onlyBefore: .lapsed
-            case .new, .onlyNow: firstDay > earlier.upperBound ? .new : .wonBack
+            case .new, .onlyNow: purchases.firstDay > earlier.upperBound ? .new : .wonBack
             }
         parts[part, default: OrderChange()].add(customer: purchases)
         all.add(customer: purchases)
+        customers.add(reader.id(of: ordinal), now: purchases.now.revenue, before: purchases.before.revenue)
         kinds[kind, default: OrderChange()].add(customer: purchases)
         guard regionField != nil || !dimensions.isEmpty else { return }
         let portrait = reader.portrait(of: ordinal)
@@ -136,6 +136,21 @@ package struct OrderBreakdown: Mergeable {
             regions.values.update(code: UInt32(code), portrait) { $0.add(customer: purchases) }
         }
         for dimension in dimensions.indices { count(dimension, of: portrait) }
+    }
+
+    static func purchases(of ordinal: Int, _ reader: CustomerReader, _ periods: PeriodPair) -> Purchases {
+        let (days, earlier, rolledUp) = (periods.days, periods.earlier, reader.rolledUpDays(of: ordinal))
+        var purchases = Purchases(firstDay: rolledUp?.lowerBound ?? .max)
+        func add(_ day: Int64, _ net: Int64) {
+            purchases.firstDay = min(purchases.firstDay, day)
+            if days.contains(day) || earlier.contains(day) { purchases.add(net: net, isRecent: days.contains(day)) }
+        }
+        reader.forEachOrder(of: ordinal) { day, net, isCounted in if isCounted { add(day, net) } }
+        if let rolledUp, rolledUp.overlaps(days) || rolledUp.overlaps(earlier) {
+            purchases.hasRolledUp = true
+            reader.forEachArchivedOrder(of: ordinal, add)
+        }
+        return purchases
     }
 
     private func hasOrdered(_ text: [UInt8], in dimension: Int, _ portrait: Portrait) -> Bool {
@@ -170,6 +185,7 @@ package struct OrderBreakdown: Mergeable {
     /// Adds the counts of another shard, which must have been created with the same arguments.
     package mutating func add(_ other: OrderBreakdown) {
         all.add(other.all)
+        customers.add(other.customers)
         for (kind, change) in other.kinds { kinds[kind, default: OrderChange()].add(change) }
         for (part, change) in other.parts { parts[part, default: OrderChange()].add(change) }
         regions.add(other.regions)

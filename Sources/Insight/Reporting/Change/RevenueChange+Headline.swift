@@ -2,14 +2,12 @@
 
 extension RevenueChange {
     struct Clause {
-        /// Names the page's text `shift.PHRASE`.
+        /// One of `rose`, `fell`, `especially` and `but.guests`.
         let phrase: String
         var causes: [Cause] = []
-        /// What the customers left, if they switched.
-        var from: [Cause] = []
     }
 
-    /// Names the page's text for the figure that changed.
+    /// Names the figure that `growth` is the change of.
     var subject: String {
         (periods.differsInLength ? "daily" : "revenue") + (guests?.isPresent == true ? "_without_guests" : "")
     }
@@ -23,40 +21,49 @@ extension RevenueChange {
         return ofGuests / ofCustomers <= -0.5 && (growth < 0 ? -withGuests : withGuests) < Self.minChange
     }
 
-    /// The clauses of the sentence. There are none if nothing changed beyond the usual noise, or if the selection alone
-    /// may explain the change.
+    /// The relative change of the sums, whatever the periods' lengths.
+    var plainGrowth: Double { Double(total.difference) / Double(total.before.revenue) }
+
+    /// Whether revenue changed by enough to state, both in total and per day.
+    package var isLarge: Bool {
+        min(plainGrowth, growth) >= Self.minChange || max(plainGrowth, growth) <= -Self.minChange
+    }
+
+    /// The clauses of the sentence. There are none if the change is small, or if the selection alone may explain it.
     var headline: [Clause] {
-        if isWithheld { return [] }
-        // A switch adds nothing to the total, so it is named only if nothing else is.
-        let real = candidates.filter { !$0.isSwitch }
-        let fell = isReal ? total.difference < 0 : real.first?.fell ?? false
-        let (way, otherWay) = fell ? ("fell", "rose") : ("rose", "fell")
-        // The exception is a switch to or from a value that is named. If one store fell, and some of its customers went
-        // to another, the sentence names that other store's rise too.
-        let weighed = candidates.filter { !$0.isSwitch || $0.counterparts.contains { real.contains(where: $0.isSame) } }
-        let against = Array(weighed.filter { $0.fell != fell }.prefix(1))
-        let along = Array(real.filter { $0.fell == fell }.prefix(2 - against.count))
-        func clause(_ phrase: String, _ causes: [Cause]) -> [Clause] {
-            causes.isEmpty ? [] : [Clause(phrase: phrase, causes: causes)]
-        }
-        if isReal && isOffsetByGuests { return [Clause(phrase: way), Clause(phrase: "but.guests")] }
-        if isReal { return [Clause(phrase: way)] + clause("especially", along) + clause("but.\(otherWay)", against) }
-        let named = real.isEmpty ? switchClause : clause("only.\(way)", along) + clause("and.\(otherWay)", against)
-        return named.isEmpty ? [] : named + [Clause(phrase: "overall")]
+        guard isLarge, !isWithheld else { return [] }
+        let first = Clause(phrase: total.difference < 0 ? "fell" : "rose")
+        if isOffsetByGuests { return [first, Clause(phrase: "but.guests")] }
+        // The API's clauses have only regions and values, so a customer is marked in their table instead.
+        guard let cause = leadingCause, !cause.isCustomer else { return [first] }
+        return [first, Clause(phrase: "especially", causes: [cause])]
     }
 
-    private var switchClause: [Clause] {
-        let switches = candidates.filter { $0.isSwitch && $0.field == candidates[0].field }
-        let sides = (switches + switches.flatMap(\.counterparts)).distinct
-        func side(fell: Bool) -> [Cause] { Array(sides.filter { $0.fell == fell }.prefix(2)) }
-        return sides.isEmpty ? [] : [Clause(phrase: "switched", causes: side(fell: false), from: side(fell: true))]
+    /// The one cause that the sentence names. A customer comes before their region.
+    var leadingCause: Cause? {
+        guard isLarge, !isOffsetByGuests else { return nil }
+        let found = tables.compactMap { explanation(in: $0) }
+        return found.first(where: \.isCustomer) ?? found.max { abs($0.difference) < abs($1.difference) }
     }
 
-    var leadingCauses: [Cause] { headline.flatMap { $0.causes + $0.from } }
+    /// Returns the table's first row in the direction of the change, if it explains that change.
+    private func explanation(in table: Table) -> Cause? {
+        let (sign, size) = (total.difference.signum(), abs(total.difference))
+        let (along, against) = sign < 0 ? (table.lost, table.gained) : (table.gained, table.lost)
+        guard let cause = along.first, !cause.isSwitch else { return nil }
+        let (own, othersBefore) = (abs(cause.difference), total.before.revenue - cause.before)
+        // It must bring half of the change even after the largest opposite one, since revenue may only have moved.
+        let opposite: Int128 = against.first?.difference ?? 0
+        let offset = max(abs(opposite), -sign * table.unassigned)
+        guard othersBefore > 0, 2 * (own - offset) >= size else { return nil }
+        // The rest must have changed by at most half the percentage. Otherwise a large region only followed the shop.
+        return Double(size - own) / Double(othersBefore) <= abs(plainGrowth) / 2 ? cause : nil
+    }
 
-    /// The values that are not among `causes`, but are the other side of one of them or of the sentence.
+    /// The values that are not among `causes`, but are the other side of one of them, or are in the sentence.
     var counterparts: [Cause] {
-        Array((causes + leadingCauses + causes.flatMap(\.counterparts)).distinct.dropFirst(causes.count))
+        let named: [Cause] = headline.flatMap(\.causes)
+        return Array((causes + named + causes.flatMap(\.counterparts)).distinct.dropFirst(causes.count))
     }
 }
 

@@ -1,4 +1,4 @@
-// Decides whether revenue really changed between two periods, and which regions or values of a dimension explain it
+// Compares the revenue of two periods: who gained and lost most, and which changes chance does not explain
 // (decision 0057).
 import Model
 import Rules
@@ -6,8 +6,9 @@ import Rules
 package struct RevenueChange: Sendable {
     enum Measure: String { case revenue, orders }
 
-    /// A region, or a value of a dimension, that moved both against its own past and against the others.
+    /// The change of a customer, a region or a value of a dimension.
     struct Cause: Sendable {
+        /// It is empty for a customer, whose id is then the `text`.
         let field: String
         let text: [UInt8]
         let measure: Measure
@@ -27,9 +28,24 @@ package struct RevenueChange: Sendable {
 
         var value: String { String(decoding: text, as: UTF8.self) }
         var fell: Bool { impact < 0 }
+        var difference: Int128 { now - before }
+        var isCustomer: Bool { field.isEmpty }
 
         func isSame(as other: Cause) -> Bool { field == other.field && text == other.text }
     }
+
+    /// Those who gained and lost most in one field, which is empty for the customers.
+    struct Table: Sendable {
+        let field: String
+        let gained: [Cause]
+        let lost: [Cause]
+        /// The change among the orders that have no value in the field.
+        var unassigned: Int128 = 0
+
+        var rows: [Cause] { gained + lost }
+    }
+
+    private typealias Field = (name: String, split: OrderBreakdown.Split)
 
     /// The probability of naming any cause, and that of reporting the total, when nothing has changed.
     private static let level = 0.02
@@ -39,7 +55,7 @@ package struct RevenueChange: Sendable {
     private static let minImpact = 0.01
     private static let maxCauses = 4
 
-    /// The number of causes that are checked for a switch, and among which the first sentence chooses.
+    /// The number of causes that are checked for a switch.
     private static let maxCandidates = 8
 
     let periods: PeriodPair
@@ -53,9 +69,15 @@ package struct RevenueChange: Sendable {
     let isWithheld: Bool
     /// What is known about the orders without a customer, which the totals leave out.
     package var guests: GuestRevenue?
-    /// The causes, the largest impact first. Those that run against a real change do not explain it, and come last.
+    /// The values that moved both against their own past and against the others, the largest impact first.
+    /// Those that run against a real change do not explain it, and come last.
     private(set) var candidates: [Cause] = []
+    /// The customers' table comes first. There is none if the change is withheld.
+    private(set) var tables: [Table] = []
+    /// The customers' names by id, if the user may see them. They are never cached.
+    package var names: [[UInt8]: String] = [:]
 
+    package var customerIDs: [[UInt8]] { tables.first?.rows.map(\.text) ?? [] }
     var causes: [Cause] { Array(candidates.prefix(Self.maxCauses)) }
     /// The relative change of the total per day.
     var growth: Double { periods.growth(total.now.revenue, from: total.before.revenue) ?? 0 }
@@ -87,7 +109,11 @@ package struct RevenueChange: Sendable {
             && [total.revenue, total.orders].contains {
                 GroupTest.chance(of: $0.score(against: steady) * Double(total.difference.signum())) < Self.level / 4
             }
-        candidates = Array(findCauses(breakdown, aggregates, steady).prefix(Self.maxCandidates))
+        var fields: [Field] = []
+        if let field = schema.regionField { fields.append((schema.attributes[field].name, breakdown.regions)) }
+        if breakdown.hasAllDimensions { fields += zip(schema.dimensions, breakdown.dimensions).map { ($0, $1) } }
+        fields.removeAll { $0.split.values.entries.count < 2 }
+        candidates = Array(findCauses(fields, aggregates, steady).prefix(Self.maxCandidates))
         // A second scan counts what else the customers of each value ordered. A customer has only one region.
         let foci = candidates.enumerated().compactMap { index, cause -> (index: Int, customers: OrderBreakdown)? in
             guard let dimension = schema.dimensions.firstIndex(of: cause.field) else { return nil }
@@ -116,6 +142,35 @@ package struct RevenueChange: Sendable {
             }
             if hasSmallerSide { candidates[index].isSwitch = false }
         }
+        if !isWithheld { tables = rank(breakdown, fields, aggregates) }
+    }
+
+    /// Returns the tables of the customers, and of each field whose amounts are known in both periods.
+    private func rank(_ breakdown: OrderBreakdown, _ fields: [Field], _ aggregates: CustomerAggregates) -> [Table] {
+        func customer(_ row: Movers.Row) -> Cause {
+            Cause(
+                field: "", text: row.text, measure: .revenue, now: row.now, before: row.before,
+                impact: Double(row.difference), link: [], growth: nil)
+        }
+        let customers = breakdown.customers
+        let known: [Cause] = candidates + candidates.filter(\.isSwitch).flatMap(\.counterparts)
+        var tables = [Table(field: "", gained: customers.gained.map(customer), lost: customers.lost.map(customer))]
+        for (name, split) in fields where split.hasAmounts {
+            if aggregates.rules.schema.dimensions.contains(name) && !breakdown.isComparable(split) { continue }
+            var movers = Movers()
+            for (text, group) in split.values.entries {
+                movers.add(text, now: group.now.revenue, before: group.before.revenue)
+            }
+            func value(_ row: Movers.Row) -> Cause {
+                let plain = cause(row.text, of: name, split, aggregates)
+                return known.first(where: plain.isSame) ?? plain
+            }
+            let table = Table(
+                field: name, gained: movers.gained.map(value), lost: movers.lost.map(value),
+                unassigned: total.difference - split.known.difference)
+            if !table.rows.isEmpty { tables.append(table) }
+        }
+        return tables
     }
 
     private func cause(
@@ -125,7 +180,7 @@ package struct RevenueChange: Sendable {
         let (group, change) = (split.values[text], split.change(split.values[text], periods))
         let (now, before) = (split.size(group.now), split.size(group.before))
         // A fall leads to those who used to buy, and a rise to those who buy now.
-        let days = change < 0 ? periods.earlier : periods.days
+        let days = now < before ? periods.earlier : periods.days
         let window = min(aggregates.today - days.lowerBound + 1, Int64(aggregates.rules.retentionDays))
         let condition =
             aggregates.rules.schema.dimensions.contains(field)
@@ -137,16 +192,9 @@ package struct RevenueChange: Sendable {
             growth: periods.growth(now, from: before))
     }
 
-    private func findCauses(
-        _ breakdown: OrderBreakdown, _ aggregates: CustomerAggregates, _ steady: ClosedRange<Double>
-    )
+    private func findCauses(_ fields: [Field], _ aggregates: CustomerAggregates, _ steady: ClosedRange<Double>)
         -> [Cause]
     {
-        let schema = aggregates.rules.schema
-        var fields: [(name: String, split: OrderBreakdown.Split)] = []
-        if let field = schema.regionField { fields.append((schema.attributes[field].name, breakdown.regions)) }
-        if breakdown.hasAllDimensions { fields += zip(schema.dimensions, breakdown.dimensions).map { ($0, $1) } }
-        fields.removeAll { $0.split.values.entries.count < 2 }
         var causes: [Cause] = []
         for (name, split) in fields {
             // Each field gets an equal part of the level, so that thousands of products do not hide a region.
@@ -164,17 +212,22 @@ package struct RevenueChange: Sendable {
     }
 
     func write(digits: Int, to json: JSONWriter) {
-        let leading = leadingCauses
+        let leading = leadingCause
         func write(_ key: String, _ causes: [Cause]) {
             json.objects(key, causes) { cause in
+                json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
+                json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
+                json.bool("leading", leading?.isSame(as: cause) == true)
+                if cause.isCustomer {
+                    json.string("customer_id", cause.value)
+                    json.string("display_name", names[cause.text])
+                    return
+                }
                 json.string("field", cause.field)
                 json.string("value", cause.value)
                 json.string("measure", cause.measure.rawValue)
-                json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
-                json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
                 json.ratio("growth", cause.growth)
                 json.bool("switched", cause.isSwitch)
-                json.bool("leading", leading.contains(where: cause.isSame))
                 json.link(cause.link)
             }
         }
@@ -185,7 +238,7 @@ package struct RevenueChange: Sendable {
         json.objects("headline", headline) { clause in
             json.string("phrase", clause.phrase)
             write("causes", clause.causes)
-            write("from", clause.from)
+            write("from", [])
         }
         for (key, totals) in [("now", total.now), ("before", total.before)] {
             json.object(key) {
@@ -208,6 +261,11 @@ package struct RevenueChange: Sendable {
         json.decimal("from_order_size", fromOrderSize, digits: digits)
         write("causes", causes)
         write("counterparts", counterparts)
+        json.objects("movers", tables) { table in
+            json.string("field", table.field.isEmpty ? nil : table.field)
+            write("gained", table.gained)
+            write("lost", table.lost)
+        }
     }
 }
 

@@ -63,7 +63,7 @@ package struct CustomerSearch {
             guard keepsRows else { return }
             // The scores in a row use their own window.
             if scores.hasIncompleteWindow(ordinal) && !reader.hasIncompleteWindow(ordinal) { incompleteScores += 1 }
-            top.add(ordinal, key: criteria.sortKey(query, features))
+            top.add(ordinal, key: criteria.sortKey(ordinal, reader, features))
         }
         top.finish()
         return CustomerList(
@@ -76,13 +76,22 @@ package struct CustomerSearch {
     func rows(of shard: ShardView) throws(Problem) -> ShardRows {
         let selection = try Selection(criteria, shard, display)
         let writer = RowWriter(format, ScoredReader(shard, display), showsContacts: criteria.showsContacts)
-        return ShardRows(header: writer.header()) { ordinal, out in
+        let exponent = selection.reader.query.rules.currencyExponent
+        let names: [String] = criteria.orders?.split == nil ? [] : ["split_before", "split_now", "split_change"]
+        // A table gets these columns only with their sort order, so that other exports keep their layout.
+        return ShardRows(header: writer.header(criteria.sortsByChange ? names : [])) { ordinal, out in
             guard selection.contains(ordinal) else { return }
             let muted = isInitialLoad ? selection.reader.mutedWarnings(of: ordinal) : []
-            if muted.isEmpty { return writer.append(ordinal, to: out) }
-            writer.append(ordinal, to: out) { json in
-                json.strings("muted_warnings", muted)
+            if muted.isEmpty && names.isEmpty { return writer.append(ordinal, to: out) }
+            let purchases = criteria.purchases(ordinal, selection.reader)
+            let sums: [Int128?] = [purchases?.before.revenue, purchases?.now.revenue, purchases?.difference]
+            let amounts: [Int64?] = sums.map { sum in sum.map { Int64(clamping: $0) } }
+            let cells = amounts.map { CellWriter.Cell.money($0, exponent) }
+            func write(to json: JSONWriter) {
+                if !muted.isEmpty { json.strings("muted_warnings", muted) }
+                for (name, amount) in zip(names, amounts) { json.money(name, amount, exponent: exponent) }
             }
+            writer.append(ordinal, to: out, fields: write, cells: criteria.sortsByChange ? cells : [])
         }
     }
 }

@@ -15,6 +15,8 @@ package struct CustomerQuery: Sendable, Hashable {
     var isDescending = false
     /// Whether to sort by id, regardless of `source`.
     var sortsByID = true
+    /// Whether to sort by the change in revenue between the two periods of `split`.
+    var sortsByChange = false
 
     /// Parses the parameters `where`, `q`, `sort` and `sum`.
     package init(_ parameters: [String: String]) {
@@ -39,6 +41,7 @@ package struct CustomerQuery: Sendable, Hashable {
             isContactable = true
         }
         orders = try OrderFilter(parameters)
+        if orders?.split != nil && source.order == "split_change" { (source.order, sortsByChange) = (nil, true) }
     }
 
     /// Returns the string without surrounding whitespace, or nil if nothing is left.
@@ -69,9 +72,20 @@ package struct CustomerQuery: Sendable, Hashable {
         }
     }
 
+    /// Returns the customer's orders in the two periods of `split`, or nil if there is no split or they are unknown.
+    func purchases(_ ordinal: Int, _ reader: CustomerReader) -> OrderBreakdown.Purchases? {
+        guard let periods = orders?.split?.periods else { return nil }
+        let found = OrderBreakdown.purchases(of: ordinal, reader, periods)
+        return found.hasRolledUp && !reader.hasOrderArchive ? nil : found
+    }
+
     /// Returns the customer's sort key. Smaller keys come first, and customers without a value come last.
-    func sortKey(_ query: Query, _ features: Features) -> Int64 {
-        guard let value = query.order?.measure(features, query.constants) else { return sortsByID ? 0 : .max }
+    func sortKey(_ ordinal: Int, _ reader: CustomerReader, _ features: Features) -> Int64 {
+        let value: Int64? =
+            sortsByChange
+            ? purchases(ordinal, reader).map { Int64(clamping: $0.difference) }
+            : reader.query.order?.measure(features, reader.query.constants)
+        guard let value else { return sortsByID ? 0 : .max }
         return isDescending ? -max(value, -.max) : min(value, .max - 1)
     }
 }

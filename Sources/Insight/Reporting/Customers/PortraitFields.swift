@@ -67,6 +67,16 @@ package struct PortraitFields {
         return last.unicodeScalars.allSatisfy(\.properties.isIdeographic) ? last + first : "\(first) \(last)"
     }
 
+    /// Returns the display name only if it is a name. Some shops fill a missing name with an email address or a phone
+    /// number themselves, so the text is checked too.
+    package func properName(_ portrait: Portrait) -> String? {
+        let hasName = contacts.contains {
+            schema.attributes[$0].name.hasSuffix("name") && portrait.attribute($0) != nil
+        }
+        guard hasName, let name = displayName(portrait) else { return nil }
+        return name.contains(where: \.isLetter) && !name.utf8.contains(UInt8(ascii: "@")) ? name : nil
+    }
+
     func tags(_ portrait: Portrait) -> [String] {
         let tags = portrait.tags
         return tagNames.indices.filter { tags >> $0 & 1 == 1 }.map { tagNames[$0] }

@@ -5,64 +5,72 @@ struct ChangeSection {
     private let change: RevenueChange
     private let words: ReportWording
 
-    /// Returns nil if nothing changed beyond the usual noise, or if the selection may explain the change.
+    /// Returns nil if there is nothing to compare, or if the selection may explain the change.
     init?(_ change: RevenueChange?, _ words: ReportWording) {
-        guard let change, !change.headline.isEmpty else { return nil }
+        guard let change, !change.isWithheld else { return nil }
         (self.change, self.words) = (change, words)
     }
 
-    var headline: String {
-        let clauses = change.headline.map { clause in
-            func list(_ causes: [RevenueChange.Cause]) -> String {
-                causes.map { clause.from.isEmpty ? phrase($0) : $0.value }.joined(
-                    separator: words.pageText("shift.and"))
-            }
-            let values = [
-                "what": words.pageText("shift.subject.\(change.subject)"), "x": words.percent(abs(change.growth)),
-                "causes": list(clause.causes), "from": list(clause.from),
-                "field": clause.from.first.map { words.field($0.field).lowercased() } ?? "",
-            ]
-            return words.pageText("shift.\(clause.phrase)", values)
+    var headline: String? {
+        guard let first = change.headline.first else { return nil }
+        let subject = change.subject.hasSuffix("guests") ? "revenue_without_guests" : "revenue"
+        let values = [
+            "what": words.pageText("shift.subject.\(subject)"), "x": words.money(Double(abs(change.total.difference))),
+            "share": words.percent(abs(change.plainGrowth)),
+        ]
+        var sentence = words.pageText("shift.\(first.phrase)", values)
+        if change.headline.last?.phrase == "but.guests" { sentence += words.pageText("shift.but.guests") }
+        if let cause = change.leadingCause {
+            let amount = "\(words.amount(Double(cause.difference), isSigned: true)) \(words.currency)"
+            let value = customerName(cause) ?? cause.value
+            sentence += words.pageText(
+                "shift.cause", ["x": amount, "field": title(of: cause.field).lowercased(), "value": value])
         }
-        return clauses.joined() + words.pick(".", "。")
+        return sentence + words.pick(".", "。")
     }
 
-    /// Returns the section. If the cockpit's URL is known, each cause and each part of the split links to its customers.
+    /// Returns the section. If the cockpit's URL is known, each value and each part of the split links to its customers.
     func content(cockpitURL: String?) -> [Markup] {
         func linked(_ text: String, _ link: Link) -> Markup {
             cockpitURL.map { "<a href=\"\(address(of: link, at: $0))\">\(text)</a>" } ?? .text(text)
         }
         func signed(_ change: Int128) -> Markup { .text(words.amount(Double(change), isSigned: true)) }
-        let listed = change.causes + change.counterparts
-        let causes = listed.map { cause -> [Markup?] in
-            let values = [cause.before, cause.now].map {
-                cause.measure == .revenue ? words.amount(Double($0)) : words.count($0)
-            }
-            let note: Markup = cause.isSwitch ? " <small>\(words.pageText("shift.same.customers"))</small>" : ""
-            return ["\(linked(name(cause, field: words.field(cause.field)), cause.link))\(note)"]
-                + values.map(Markup.text)
+        func row(_ cause: RevenueChange.Cause) -> [Markup?] {
+            let text = customerName(cause).map { "\($0) (\(cause.value))" } ?? cause.value
+            return [
+                cause.isCustomer ? Markup.text(text) : linked(text, cause.link),
+                Markup.text(words.amount(Double(cause.before))), Markup.text(words.amount(Double(cause.now))),
+                signed(cause.difference),
+            ]
         }
         let split = change.split.map { part, change, link -> [Markup?] in
-            [
-                linked(words.pageText("shift.\(part.rawValue)"), link), .text(words.count(change.customers)),
+            let sort: Link = [("sort", change.difference < 0 ? "split_change" : "-split_change")]
+            return [
+                linked(words.pageText("shift.\(part.rawValue)"), link + sort), .text(words.count(change.customers)),
                 signed(change.difference),
             ]
         }
         let sizes = ["orders": change.fromOrders, "size": change.fromOrderSize].mapValues {
             words.amount(Double($0), isSigned: true)
         }
-        let headings = [
-            words.pageText("shift.where"), words.pick("Previous month", "上月"), words.pick("This month", "本月"),
+        let headings = [words.pick("Previous month", "上月"), words.pick("This month", "本月"), words.pageText("change")]
+        let movers = change.tables.filter { !$0.rows.isEmpty }.map { table in
+            Markup.table([title(of: table.field)] + headings, table.rows.map(row))
+        }
+        let lengths = [
+            "a": words.count(change.periods.days.length), "b": words.count(change.periods.earlier.length),
+            "x": words.percent(change.growth, isSigned: true),
         ]
-        let notes = [
-            change.periods.differsInLength ? "shift.lengths" : nil, "shift.kinds",
-            listed.contains(where: \.isSwitch) ? "shift.same.customers.note" : nil,
-            listed.contains { $0.measure == .orders } ? "shift.no.amounts" : nil,
+        let notes: [String?] = [
+            words.pageText("shift.how", sizes),
+            change.periods.differsInLength ? words.pageText("shift.lengths", lengths) : nil,
+            words.pageText("shift.kinds"),
         ]
-        return (causes.isEmpty ? [] : [Markup.table(headings, causes)]) + [
-            .table(["shift.who", "people", "change"].map { words.pageText($0) }, split),
-            .note(words.sentences([words.pageText("shift.how", sizes)] + notes.map { $0.map { words.pageText($0) } })),
+        let parts: [Markup] = [
+            .table(["shift.who", "people", "change"].map { words.pageText($0) }, split), .note(words.sentences(notes)),
         ]
+        let heading: Markup = "<h3>\(words.pageText("shift.movers"))</h3>\n"
+        return movers.isEmpty ? parts : parts + [heading] + movers
     }
 
     /// Returns the address of the Customers view, which calls the API's `where` parameter `rule`.
@@ -72,14 +80,9 @@ struct ChangeSection {
         return "\(base)\(base.hasSuffix("/") ? "" : "/")#/customers?\(query.joined(separator: "&"))"
     }
 
-    /// Returns the cause's name as it stands within a sentence.
-    private func phrase(_ cause: RevenueChange.Cause) -> String {
-        words.pageText("shift.named", ["cause": name(cause, field: words.field(cause.field).lowercased())])
-    }
+    private func title(of field: String) -> String { field.isEmpty ? words.pageText("customer") : words.field(field) }
 
-    private func name(_ cause: RevenueChange.Cause, field: String) -> String {
-        let size = cause.growth.map { words.growth($0, change.periods) } ?? words.pageText("shift.from.nothing")
-        return words.pageText(
-            "shift.cause.\(cause.measure.rawValue)", ["field": field, "value": cause.value, "x": size])
+    private func customerName(_ cause: RevenueChange.Cause) -> String? {
+        cause.isCustomer ? change.names[cause.text] : nil
     }
 }

@@ -11,7 +11,7 @@ extension MonthlyReportPage {
             "规则有 \(findings.count) 处需要检查。")
         let rates = words.sentences([rateSentence(.repeatRate), rateSentence(.churnRate)])
         let isWithheld = report.aggregates.selectsOnBehaviour
-        let verdict = isWithheld ? "shift.withheld" : change?.isReal == false ? "revenue.noise" : nil
+        let verdict = isWithheld ? "shift.withheld" : change?.isLarge == false ? "revenue.noise" : nil
         let sentences = [
             ChangeSection(change, words)?.headline,
             words.sentences([revenueSentence, verdict.map { words.pageText($0) }, guestsSentence]),
@@ -26,8 +26,9 @@ extension MonthlyReportPage {
         guard let revenue = report.value(.revenue, in: days) else {
             return words.pick("Revenue data for this month is incomplete.", "本月的收入数据不完整。")
         }
-        // The opening sentence has already stated a real change from the previous month.
-        let months = change?.isReal == true ? [report.yearBefore] : [report.previous, report.yearBefore]
+        // The opening sentence has already stated a large change from the previous month, though not per day.
+        let isStated = change?.isLarge == true && report.previous.length == days.length
+        let months = isStated ? [report.yearBefore] : [report.previous, report.yearBefore]
         let comparisons = months.compactMap { other -> String? in
             guard let (now, earlier) = report.likeForLike(.revenue, since: other), earlier > 0 else { return nil }
             let (change, month) = (now / earlier - 1, words.month(of: other.lowerBound))

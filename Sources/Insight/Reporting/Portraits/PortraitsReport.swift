@@ -207,7 +207,7 @@ package struct PortraitsReport {
 extension OrderBreakdown {
     /// Returns false if a much smaller share of the orders has a value in one period than in the other. The shop then
     /// probably began or ceased to record the dimension, and every value would seem to rise or fall.
-    fileprivate func isComparable(_ split: Split) -> Bool {
+    func isComparable(_ split: Split) -> Bool {
         let now = Double(split.known.now.orders) * Double(all.before.orders)
         let before = Double(split.known.before.orders) * Double(all.now.orders)
         return min(now, before) >= 0.8 * max(now, before)

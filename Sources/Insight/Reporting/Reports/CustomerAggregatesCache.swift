@@ -28,7 +28,7 @@ package final class CustomerAggregatesCache: Sendable {
     /// Recent responses of the portraits report, which breaks customers down by their attributes. They are stored as
     /// JSON object members without the enclosing braces.
     package let portraits = ResultCache<[UInt8]>()
-    package let changes = ResultCache<RevenueChange?>(keeps: { $0 != nil })
+    package let changes = ResultCache<RevenueChange?>(freshAge: 300_000, keeps: { $0 != nil })
     package let revenueByRung = ResultCache<RevenueByRung?>(freshAge: 120_000, keeps: { $0 != nil })
     package let histories = ResultCache<SelectionHistory>(freshAge: 120_000)
     /// The minimum interval between scans, in milliseconds.
