@@ -108,6 +108,14 @@ class Ledger:
     def buyers(self) -> list[Person]:
         return [person for person in self.people if person.sales()]
 
+    def spends(self) -> dict[str, tuple[int, int]]:
+        """Returns what each buyer spent in the earlier 30 days, and in the 30 days up to yesterday."""
+
+        def spend(person: Person, last: int) -> int:
+            return sum(order.kept for order in person.sales(last) if order.days_ago < last + 30)
+
+        return {person.id: (spend(person, 31), spend(person, 1)) for person in self.buyers()}
+
     def figures(self) -> dict[str, float]:
         """Returns the cockpit's figures for the 30 days up to yesterday."""
         baskets = [[order.kept for order in person.sales(1) if order.days_ago <= 30] for person in self.people]

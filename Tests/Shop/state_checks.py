@@ -101,6 +101,19 @@ def revenue(site: Installation, ledger: Ledger) -> Iterator[str]:
     yield from figure("repeat_rate", site, ledger)
 
 
+def winners_and_losers(site: Installation, ledger: Ledger) -> Iterator[str]:
+    tables = (json.loads(site.cockpit("/v1/overview"))["change"] or {}).get("movers")
+    if not tables:
+        yield "the overview has no winners and losers"
+        return
+    for side, sign in ("gained", 1), ("lost", -1):
+        ranked = sorted((sign * (before - now), name, before, now) for name, (before, now) in ledger.spends().items())
+        wanted = [row[1:] for row in ranked[:5] if row[0] < 0]
+        found = [(row["customer_id"], round(row["before"] * 100), round(row["now"] * 100)) for row in tables[0][side]]
+        if found != wanted:
+            yield f"those who {side} most are {found}, not {wanted}"
+
+
 def churn_rate(site: Installation, ledger: Ledger) -> Iterator[str]:
     """Past days keep their tiers, so this holds only until a refund, an erasure or a rule changes the ledger's past."""
     yield from figure("churn_rate", site, ledger)
@@ -113,4 +126,4 @@ def dead_letters(site: Installation, ledger: Ledger) -> Iterator[str]:
             yield f"{dict(record.headers())['__rfmd.errors.exception.message']}: {record.value()}"
 
 
-ALL = [purchases, strangers, consents, follow_ups, calls, tiers, revenue, dead_letters]
+ALL = [purchases, strangers, consents, follow_ups, calls, tiers, revenue, winners_and_losers, dead_letters]
