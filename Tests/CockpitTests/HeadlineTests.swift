@@ -12,7 +12,7 @@ import Testing
 @testable import Reporting
 
 @Suite struct HeadlineTests {
-    /// Returns the overview's clauses, such as `switched b a`, and the report's first sentence on January.
+    /// Returns the overview's clauses, such as `especially a`, and the report's first sentence on January.
     private func headlines(_ shop: TestShop, _ parameters: [String: String] = [:]) throws -> ([String], String) {
         let overview = try shop.json("/v1/overview", parameters.merging(["period": "2026-01"]) { $1 })
         let clauses = overview.object("change").objects("headline").map { clause in
@@ -45,8 +45,7 @@ import Testing
     @Test(arguments: [36, 300]) func aMoveBetweenStoresIsNoGrowth(below: Int) throws {
         let shop = try chain { customer, usual in (usual == "a" && customer < below ? "new" : usual, 100) }
         let (clauses, sentence) = try headlines(shop)
-        #expect(clauses == ["switched new a", "overall"])
-        #expect(sentence == "<li>Customers switched their category from a to new, with no clear change overall.</li>")
+        #expect(clauses.isEmpty && sentence.hasPrefix("<li>Revenue was 93,000.00 USD"))
         let change = try shop.json("/v1/overview", ["period": "2026-01"]).object("change")
         let listed = (change.objects("causes") + change.objects("counterparts")).compactMap { $0.string("value") }
         #expect(listed.sorted() == ["a", "new"])
@@ -65,8 +64,10 @@ import Testing
                     .purchase, customer, at: time, amount: customer < 20 ? 100 : 1_600, [.dimension("category", store)])
             }
         }
-        let report = try shop.open().text("/v1/report", ["month": "2025-12"])
-        #expect(report.contains("<li>Customers switched their category from a to new, with no clear change overall."))
+        let change = try shop.open().json("/v1/overview", ["period": "2025-12"]).object("change")
+        let cause = change.objects("causes").first { $0.string("value") == "new" }
+        #expect(cause?["switched"] as? Bool == true)
+        #expect(change.objects("headline").isEmpty)
     }
 
     /// From November to the longer December, `b` gains 30 % and `a` loses 32 % a day. By the sums, `b` changes more.
@@ -80,19 +81,20 @@ import Testing
                     .purchase, customer, at: time, amount: daysAgo > 86 ? 100 : amount, [.dimension("category", store)])
             }
         }
-        let report = try shop.open().text("/v1/report", ["month": "2025-12"])
-        #expect(report.contains("<li>Sales fell in the category “a” (−"))
+        let change = try shop.open().json("/v1/overview", ["period": "2025-12"]).object("change")
+        #expect(change.objects("causes").map { $0.string("value") } == ["a", "b"])
+        #expect(change.objects("headline").isEmpty)
     }
 
     @Test func aMoveDoesNotExplainGrowthEverywhere() throws {
         let shop = try chain { _, usual in (usual == "a" ? "new" : usual, 130) }
-        #expect(try headlines(shop) == (["rose"], "<li>Revenue rose 30.0%.</li>"))
+        #expect(try headlines(shop) == (["rose"], "<li>Revenue rose 27,900.00 USD (30.0%).</li>"))
     }
     #endif
 
     @Test func aClosedStoreIsNamedIfItsCustomersSpendLessElsewhere() throws {
         let shop = try chain { _, usual in usual == "a" ? ("new", 55) : (usual, 100) }
-        #expect(try headlines(shop).0 == ["fell", "especially a", "but.rose new"])
+        #expect(try headlines(shop).0 == ["fell", "especially a"])
         let causes = try shop.json("/v1/overview", ["period": "2026-01"]).object("change").objects("causes")
         #expect(causes.map { $0["switched"] as? Bool } == [false, false])
     }
@@ -100,10 +102,9 @@ import Testing
     #if SLOW_TESTS
     @Test func aFallIsNamedBesideTheRiseOfOtherCustomers() throws {
         let shop = try chain { _, usual in (usual, ["a": 50, "b": 160][usual] ?? 90) }
-        let (clauses, sentence) = try headlines(shop)
-        #expect(clauses == ["only.rose b", "and.fell a", "overall"])
-        #expect(
-            sentence.contains("Sales rose in the category “b” (+60.0%) and fell in the category “a” (−50.0%), with"))
+        #expect(try headlines(shop).0.isEmpty)
+        let report = try shop.text("/v1/report")
+        for amount in ["+18,600.00", "−15,500.00", "−3,100.00"] { #expect(report.contains("<td>\(amount)</td>")) }
     }
 
     @Test(arguments: [
@@ -116,7 +117,9 @@ import Testing
         let shop = try chain { customer, usual in customer < 150 ? nil : (usual, 100) }
         let (clauses, sentence) = try headlines(shop, ["where": rule])
         #expect(clauses == (isWithheld ? [] : ["fell"]))
-        #expect(sentence.contains(isWithheld ? "USD. These customers are selected by what" : "Revenue fell 50.0%"))
+        #expect(
+            sentence.contains(
+                isWithheld ? "USD. These customers are selected by what" : "Revenue fell 46,500.00 USD (50.0%)"))
         let filter = try shop.json("/v1/revenue", ["where": rule]).object("filter")
         #expect(filter["selects_on_behaviour"] as? Bool == isWithheld)
         #expect(try shop.json("/v1/portraits", ["where": rule])["selects_on_behaviour"] as? Bool == isWithheld)
@@ -170,6 +173,12 @@ import Testing
             return list.objects("rows").compactMap { $0.string("customer_id") }
         }
         #expect(lists == [["new"], ["back", "first between"], ["both"], ["ordered since"]])
+        let link = try #require(split[1]["moved"] as? [String: String])
+        for (sort, changes) in [("split_change", ["10.00", "20.00"]), ("-split_change", ["20.00", "10.00"])] {
+            let rows = try shop.json("/v1/customers", link.merging(["sort": sort]) { $1 }).objects("rows")
+            #expect(rows.compactMap { $0.string("split_change") } == changes)
+            #expect(shop.cockpit.handle(HTTPRequest("/v1/customers", ["sort": sort])).status == 422)
+        }
         for split in [
             "both", "lapsed,2026-01-01..2026-01-02,2026-02-01..2026-02-02",
             "new,2026-01-01..2026-01-02,2026-01-02..2026-01-03",
@@ -186,10 +195,13 @@ import Testing
         var options = shop.cockpit.options
         options.guestSales = { [TestShop.now - 40 * TestShop.day: (3, 70_000), TestShop.now: (1, 500)] }
         let report = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")
-        #expect(report.contains("<li>Revenue without guests fell 50.0%.") && report.contains("out at least 700.00 USD"))
+        #expect(
+            report.contains("<li>Revenue without guests fell 46,500.00 USD (50.0%).")
+                && report.contains("out at least 700.00 USD"))
         let filtered = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report", ["where": "customer.vip"])
         #expect(
-            filtered.contains("<li>Revenue without guests fell 50.0%.") && filtered.contains("no filter can select"))
+            filtered.contains("<li>Revenue without guests fell 46,500.00 USD (50.0%).")
+                && filtered.contains("no filter can select"))
     }
     #endif
 

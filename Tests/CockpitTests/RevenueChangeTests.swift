@@ -49,10 +49,12 @@ import Testing
         // 1 January is 55 days ago.
         let shop = try shop(seed: seed) { region, _, daysAgo in region == 2 && daysAgo <= 55 ? 0.4 : 1 }
         let cause = try #require(try change(shop, ["period": "2026-01"]).objects("causes").first)
-        #expect(cause.string("value") == "<r2>" && cause["leading"] as? Bool == true)
+        // With seed 3, the region loses 3,096 of 7,081, which is under half.
+        let isNamed = seed != 3
+        #expect(cause.string("value") == "<r2>" && cause["leading"] as? Bool == isNamed)
         #expect((70...100).contains(try customers(of: cause, shop)))
         let opening = try shop.text("/v1/report").split(separator: "\n").first { $0.hasPrefix("<li>") }
-        #expect(opening?.contains("the region “&lt;r2&gt;” (−") == true)
+        #expect(opening?.contains("USD from the region “&lt;r2&gt;”") == isNamed)
         let others = try change(shop, ["period": "2026-01", "where": "customer.region != \"<r2>\""])
         #expect(others.objects("causes").isEmpty)
     }
@@ -65,7 +67,7 @@ import Testing
         var options = shop.cockpit.options
         options.publicURL = "https://rfm.example/shop"
         let linked = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")
-        let link = try #require(linked.firstMatch(of: /<a href="([^"]*)">Region “&lt;r2&gt;”/)).1
+        let link = try #require(linked.firstMatch(of: /<a href="([^"]*)">&lt;r2&gt;/)).1
         let query = "ordered=2025-12-01..2025-12-31&amp;rule=customer.region%20"
         #expect(link.hasPrefix("https://rfm.example/shop/#/customers?" + query) && link.contains("%22%3Cr2%3E%22"))
     }

@@ -20,10 +20,12 @@ struct SupermarketOverviewTests {
         let shop = try RunningExplorer(
             "$RFMD explore baskets.csv --buyer household_id --zone UTC --currency USD", in: folder.url)
         let change = try #require(try shop.json("/v1/overview?period=90d")["change"] as? [String: Any])
-        let headline = change.rows("headline")
-        try #require(headline.map { $0["phrase"] as? String } == ["switched", "overall"], "\(headline)")
-        func stores(_ key: String) -> Set<String?> { Set(headline[0].rows(key).map { $0["value"] as? String }) }
-        #expect(stores("causes") == ["34280", "415"] && stores("from") == ["361", "354"])
+        #expect(change.rows("headline").flatMap { $0.rows("causes") }.isEmpty)
+        let movers = change.rows("movers").flatMap { $0.rows("gained") + $0.rows("lost") }
+        let listed: [[String: Any]] = change.rows("causes") + change.rows("counterparts") + movers
+        let moved = listed.filter { $0["switched"] as? Bool == true }
+        let stores = Set(moved.compactMap { $0["value"] as? String })
+        #expect(stores.isSuperset(of: ["34280", "415", "361", "354"]))
     }
 }
 #endif

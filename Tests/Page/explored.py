@@ -50,9 +50,9 @@ def export(orders: Orders) -> str:
 def check_overview(visit: Visit, orders: Orders) -> None:
     """The first sentence names the region and its fall, and links to its former buyers."""
     now, before = ([o for o in orders if o[0] % len(REGIONS) == 0 and o[1] // 30 == period] for period in (0, 1))
-    fall = 1 - sum(order[2] for order in now) / sum(order[2] for order in before)
+    fall = sum(order[2] for order in before) - sum(order[2] for order in now)
     headline = visit.open("overview", ".trend .plot").text("h1")
-    expect(f"region “{FALLEN}” (−{fall:.0%})" in headline, f"a fall of {fall:.0%} is headed {headline!r}")
+    expect(f"−€{fall:,} from the region “{FALLEN}”" in headline, f"a fall of {fall} is headed {headline!r}")
     expect("was" not in visit.text(".figure:nth-child(2)"), "a window that was filling is compared")
     expect(count(visit.text(".figure:has-text('Revenue at risk') b")) > 0, "no revenue is at risk")
     fits_two_screens(visit)
@@ -60,7 +60,7 @@ def check_overview(visit: Visit, orders: Orders) -> None:
     visit.answered("customers")
     expect(count(visit.text("h1")) == len({order[0] for order in before}), f"the link leads to {visit.text('h1')!r}")
     visit.open("overview?period=2025-09").answered("period")
-    expect(not visit.page.locator("h1 a, .shift").count(), f"a steady month is headed {visit.text('h1')!r}")
+    expect(not visit.page.locator("h1 a").count(), f"a month without one cause is headed {visit.text('h1')!r}")
 
 
 def check_segments(visit: Visit, orders: Orders) -> None:

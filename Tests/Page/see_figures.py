@@ -11,6 +11,11 @@ def count(text: str) -> int:
     return int(re.findall(r"[\d,]+", text)[0].replace(",", ""))
 
 
+def plain(text: str) -> str:
+    """The text on one line, without currency symbols and zero cents."""
+    return " ".join(re.sub(r"[$£€¥]|\.00", "", text).split())
+
+
 def leads(visit: Visit, selector: str, wanted: int) -> None:
     """A link to as many customers as it says; a running shop may have moved meanwhile."""
     link = visit.page.locator(selector).first
@@ -65,41 +70,51 @@ def fits_two_screens(visit: Visit) -> None:
 
 def own_overview_opens_with_the_change(place: Place) -> None:
     """The first sentence has the clauses that the server chose, and each part of the waterfall leads to its customers."""
-    tea = {"field": "category", "value": "Tea {x}", "measure": "orders", "now": 40, "before": 100, "growth": -0.6}
-    tea |= {"switched": False, "moved": {"where": "orders_total > 1"}}
-    mate = tea | {"value": "Mate", "now": 60, "before": 0, "growth": None}
-    named = "the category “Tea {x}” (orders −60%)"
-    overall = ", with no clear change overall."
+    tea = {"field": "category", "value": "Tea {x}", "now": 40, "before": 240, "moved": {"where": "orders_total > 1"}}
+    buyer = {"customer_id": "c1", "display_name": "Corner shop", "now": 300, "before": 0}
+    gained = [buyer] + [{"customer_id": f"g{n}", "now": 20, "before": 10} for n in range(4)]
+    lost = [{"customer_id": f"l{n}", "now": 0, "before": 10} for n in range(5)]
+    movers = [{"field": None, "gained": gained, "lost": lost}, {"field": "category", "gained": [], "lost": [tea]}]
     cases = [
-        (750, [("fell", [], []), ("especially", [tea], [])], f"Revenue fell 25%, especially in {named}."),
-        (1250, [("rose", [], []), ("but.fell", [tea], [])], f"Revenue rose 25%, but sales fell in {named}."),
-        (990, [("only.fell", [tea], []), ("overall", [], [])], f"Sales fell in {named}{overall}"),
-        (990, [("switched", [mate], [tea])], "Customers switched their category from Tea {x} to Mate."),
-        (750, [], "Revenue was "),
-        (750, [("fell", [], [])], "Revenue fell 25%."),
+        (750, ["fell", "especially"], tea, "Revenue fell 250 (25%), with −200 from the category “Tea {x}”."),
+        (1250, ["rose"], buyer, "Revenue rose 250 (25%), with +300 from the customer “Corner shop”."),
+        (1250, ["rose", "but.guests"], None, "Revenue rose 250 (25%), but guest orders offset that."),
+        (990, [], None, "Revenue was "),
+        (750, ["fell"], None, "Revenue fell 250 (25%)."),
     ]
     days = "2025-01-01..2025-01-31,2025-02-01..2025-02-28"
     parts = zip(("new", "only_now", "both", "only_before"), (200_000, 50, -300, -200_000))
     split = [{"part": part, "customers": 5, "change": x, "moved": {"split": f"{part},{days}"}} for part, x in parts]
     change = {"before": {"revenue": 1000, "orders": 200}, "split": split, "from_orders": -300, "from_order_size": 50}
-    change |= {"subject": "revenue", "per_day": False, "counterparts": []}
+    change |= {"subject": "revenue", "per_day": False, "movers": movers}
     prospects = {"customers": 12, "where": "orders_total == 0"}
     with Visit(place, state="imported") as visit:
         alter(visit, "overview", lambda x: x.update(change=change, alerts=x["alerts"] * 3, prospects=prospects))
-        for index, (revenue, clauses, headline) in enumerate(cases):
+        for index, (revenue, phrases, cause, headline) in enumerate(cases):
             change.update(now={"revenue": revenue, "orders": 140}, growth=revenue / 1000 - 1)
-            change.update(headline=[dict(zip(("phrase", "causes", "from"), clause)) for clause in clauses])
-            change.update(causes=[cause for _, causes, _ in clauses for cause in causes])
+            change.update(headline=[{"phrase": phrase} for phrase in phrases])
+            tea["leading"], buyer["leading"] = cause is tea, cause is buyer
             visit.open(f"overview?case={index}").answered(f"case={index}")
             visit.picture(f"overview-change-{index}")
-            expect(visit.text("h1").startswith(headline), f"it is headed {visit.text('h1')!r}")
+            expect(plain(visit.text("h1")).startswith(headline), f"it is headed {visit.text('h1')!r}")
             expect("guest orders, are not included" in visit.text(".lead"), "guests are not mentioned")
-            expect(visit.page.locator(".shift").count() == bool(clauses), "the split is misplaced")
+            expect(visit.page.locator(".waterfall").count() == 1, "the split is missing")
             fits_two_screens(visit)
         amounts = [re.sub(r"[^\d+−]", "", x) for x in visit.page.locator(".waterfall b").all_inner_texts()]
         expect(amounts == ["1000", "+200000", "+50", "−300", "−200000", "750"], f"the waterfall has {amounts}")
+        expect("Corner shop 0 → 300 +300" in plain(visit.text(".movers")), "the winner lacks their amounts")
+        visit.page.click(".movers .text")
+        visit.answered("movers=all")
+        expect(visit.page.locator(".movers li").count() == len(gained + lost), "some customers stay hidden")
+        visit.page.locator(".movers .choices a").last.click()
+        visit.answered("by=category")
+        expect("Tea {x} 240 → 40 −200" in plain(visit.text(".movers")), "the category lacks its amounts")
+        sums = {"split_before": "70.00", "split_now": "0.00", "split_change": "-70.00"}
+        alter(visit, "customers", lambda x: [row.update(sums) for row in x["rows"]])
         visit.page.locator(".waterfall a").last.click()
         visit.answered("split=only_before")
+        expect("sort=split_change" in visit.page.url, "the largest loss does not come first")
+        expect("70 0 −70" in plain(visit.text("main tbody")), "the list lacks the amounts")
         expect(re.search(r"Ordered .*Jan.* but not .*Feb", visit.text(".chips")), "the list does not name its selection")
         visit.quiet()
         visit.page.unroute_all(behavior="ignoreErrors")
@@ -107,13 +122,14 @@ def own_overview_opens_with_the_change(place: Place) -> None:
 
 def own_the_chinese_headline_names_the_field_first(place: Place) -> None:
     """A store's number means nothing until the reader knows that it is a store."""
-    store = {"field": "store", "value": "34280", "measure": "revenue", "growth": -0.67, "moved": {}}
-    clauses = [{"phrase": "fell", "causes": [], "from": []}, {"phrase": "especially", "causes": [store], "from": []}]
+    store = {"field": "store", "value": "34280", "now": 100, "before": 300, "leading": True, "moved": {}}
+    change = {"headline": [{"phrase": "fell"}], "subject": "revenue", "movers": [{"gained": [], "lost": [store]}]}
+    change |= {"now": {"revenue": 750}, "before": {"revenue": 1000}}
     draw = """change => Promise.all([import('/shift.js'), import('/ui.js')])
       .then(([{ shiftSentence }, { h }]) => h('p', {}, shiftSentence(change)).textContent)"""
     with Visit(place, "zh-CN") as visit:
-        text = visit.open("rules").page.evaluate(draw, {"headline": clauses, "subject": "revenue", "growth": -0.25})
-        expect(text.endswith("25%，门店“34280”（−67%）尤为明显。"), f"the headline is {text!r}")
+        text = visit.open("rules").page.evaluate(draw, change)
+        expect(plain(text).endswith("250（25%），其中门店“34280” −200。"), f"the headline is {text!r}")
 
 
 def see_no_tile_apologises(place: Place, state: str = "") -> None:

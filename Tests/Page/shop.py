@@ -204,9 +204,10 @@ class Shop:
 
     def found(self, query: Query) -> list[Customer]:
         """Those of a filter, in order."""
+        by_name = ["customer_id", "split_change"] if "split" in query else ["customer_id"]
         where, sort, text = (
             rule_of(query, "where"),
-            rule_of(query, "sort", True) if query.get("sort", "").strip("-") != "customer_id" else None,
+            rule_of(query, "sort", True) if query.get("sort", "").strip("-") not in by_name else None,
             query.get("q", "").lower(),
         )
         found = [c for c in self.customers if text in c.name.lower() and (not where or where.holds(c.today))]
