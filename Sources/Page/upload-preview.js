@@ -80,7 +80,7 @@ export function preview(result, choose) {
   return [
     comparison.is_unfamiliar && caution(t('contents.unfamiliar')),
     reading.doubts_amount && caution(t('contents.doubt')),
-    comparison.has_gap && caution(t('contents.gap', { a: day(comparison.known_until), b: dated(first) })),
+    comparison.has_gap && caution(t('contents.gap', { a: dated(comparison.known_until), b: dated(first) })),
     isLate && caution(t('contents.late')),
     h('p', {}, facts.filter(Boolean).join(' · ')),
     // A file of refunds alone has no total to compare.

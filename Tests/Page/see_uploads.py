@@ -46,7 +46,7 @@ COMPARISON = {
     "new": {"orders": 300, "amount": "8000.00"},
     "changed": {"orders": 5, "amount": "-120.50", "examples": [REFUND, MOVED]},
     "known": {"orders": 107, "amount": "2114.50"},
-    "is_announced": True, "known_until": "2025-03-02T12:00:00Z", "has_gap": False,
+    "is_announced": True, "known_until": "2025-03-02", "has_gap": False,
 }
 RESULT = {
     "report": sources.REPORT, "orders": 412, "customers": 280, "rows": 5210, "rows_left_out": 37,
@@ -196,6 +196,7 @@ own_uploads = {
 def own_upload_with_remembered_answers(place: Place) -> None:
     """An open upload survives a reload. Its answers can be given again, and it can be cancelled."""
     with Visit(place) as visit:
+        alter(visit, "names", lambda answer: answer.update(zone="America/Chicago"))
         result = RESULT | {"comparison": COMPARISON | {"is_announced": False, "has_gap": True}}
         answers = ["dates=mdy", "statuses=Draft", ANSWERS[5]]
         uploads = Uploads(visit, state="ready", result=result, answers=answers, remembered=True)
