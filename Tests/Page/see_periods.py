@@ -229,7 +229,7 @@ def own_revenue_by_the_tier_at_the_start(place: Place) -> None:
     with Visit(place) as visit:
         alter(visit, "tiers", lambda answer: answer.update(at_start=at_start))
         visit.open("tiers", ".rungs")
-        expect_text(visit, "h1", "High value customers brought 60% of revenue")
+        expect_text(visit, "h1", "Customers in High value brought 60% of revenue")
         expect_text(visit, ".rungs", short(response(visit, "tiers")["period"]["from"]))
         shown = [count(text) for text in visit.page.locator(".rungs tbody b").all_inner_texts()]
         expect(shown == [600, 0, 100, 0, 300], f"the revenues are {shown}")

@@ -150,7 +150,7 @@ def own_portraits_filter_carries_across_views(place: Place) -> None:
     with Visit(place) as visit:
         sent = declare(visit.page, PROVINCES)
         visit.open("overview", ".alerts")
-        expect_text(visit, ".alerts", "Potential customers click more", "up 45%", f"Orders from {MARKUP} fell to 31")
+        expect_text(visit, ".alerts", "Customers in Potential click more", "up 45%", f"Orders from {MARKUP} fell to 31")
         visit.filter()
         for label, option, key in (("Customer type", MARKUP, "is.customer_type"), ("Age", "25–34", "is.born")):
             visit.page.get_by_label(label, exact=True).select_option(label=option)

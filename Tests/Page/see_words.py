@@ -310,3 +310,13 @@ def own_two_ladders_are_told_apart(place: Place) -> None:
             moves)
         wanted = ['A customer reaches "Lost"', 'A customer reaches "Lost" (Lifecycle)']
         expect(words == wanted, f"the triggers are {words}")
+
+
+def own_a_tiers_name_is_no_adjective(place: Place) -> None:
+    """A tier may be called "Key accounts"."""
+    with Visit(place) as visit:
+        visit.open("overview")
+        for catalogue in ("en.json", "zh-CN.json"):
+            texts = visit.page.evaluate("name => fetch(name).then(response => response.text())", catalogue)
+            found = re.findall(r".*\{tier\}(?: customers|客户).*", texts)
+            expect("{tier}" in texts and not found, f"{catalogue} has {found}")
