@@ -90,7 +90,12 @@ export function revenueByDay(label, periods) {
       x = i => left + i * step,
       y = value => bottom - (value / most) * (bottom - top),
       [now] = periods,
-      last = now.values.length - 1,
+      hasYear = length > 366,
+      labelWidth = wide(dated('2000-12-28', hasYear)),
+      needed = Math.ceil((labelWidth + 14) / step),
+      // Steps of whole weeks keep the weekday.
+      every = needed > 3 ? Math.ceil(needed / 7) * 7 : needed,
+      labelled = [...now.values.keys()].filter(i => i % every === 0 && x(i) + labelWidth <= width),
       line = ({ values }) => path(values.map((value, i) => [x(i), y(value)]));
     const row = i => one =>
       i < one.values.length ? h('div', { class: 'tip-row' }, date(one, i), h('b', {}, money(one.values[i]))) : null;
@@ -98,8 +103,10 @@ export function revenueByDay(label, periods) {
       gridLines(most, left, width, y, roundMoney),
       s('path', { class: 'area', d: `${line(now)}V${bottom}H${left}Z` }),
       periods.toReversed().map(one => s('path', { class: `line ${one.key}`, d: line(one) })),
-      text(left, bottom + 17, date(now, 0, false)),
-      text(x(last), bottom + 17, date(now, last, false), { class: 'end' }),
+      labelled.map(i => [
+        s('line', { class: 'grid', x1: x(i), x2: x(i), y1: bottom, y2: bottom + 5 }),
+        text(x(i), bottom + 17, date(now, i, hasYear)),
+      ]),
       Array.from({ length }, (_, i) => {
         const [from, to] = [x(Math.max(0, i - 0.5)), x(Math.min(length - 1, i + 0.5))];
         return s('rect', { class: 'hit', x: from, width: to - from, y: top, height: bottom - top, ...explain(periods.map(row(i)).filter(Boolean)) });

@@ -1,6 +1,7 @@
 """Checks periods, the ring of tier shares, the Revenue view and their links to customers."""
 
 import datetime
+import itertools
 import re
 import urllib.parse
 
@@ -238,3 +239,16 @@ def own_revenue_by_the_tier_at_the_start(place: Place) -> None:
         visit.page.locator(".about summary").click()
         expect_text(visit, ".about", "at the start of this period are not known")
         visit.quiet()
+
+
+def own_the_daily_chart_names_its_days(place: Place) -> None:
+    """The dates lie within the chart, and do not overlap."""
+    for language, width, least in (("en-US", 1280, 4), ("zh-CN", 390, 2)):
+        with Visit(place, language, "light", width) as visit:
+            alter(visit, "overview", lambda answer: answer.update(revenue_by_day=list(range(30))))
+            visit.open("overview", ".by-day svg text")
+            labels = visit.page.locator(".by-day svg text").filter(has_text=re.compile(r"[a-z] \d|日"))
+            boxes = labels.evaluate_all("all => all.map(label => label.getBoundingClientRect().toJSON())")
+            edge = labels.first.evaluate("label => label.ownerSVGElement.getBoundingClientRect().right")
+            expect(len(boxes) >= least and boxes[-1]["right"] <= edge, f"the dates are at {boxes}")
+            expect(all(a["right"] < b["left"] for a, b in itertools.pairwise(boxes)), "dates overlap")
