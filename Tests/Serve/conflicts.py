@@ -5,7 +5,7 @@ from served_shop import Shop, expect, expect_words
 from silence import DAY, HOUR, START, instant
 from till import Till
 from uploader import Uploader, start_with_uploads
-from weekly_files import ORDERS, await_totals, counts, run
+from weekly_files import ITEMS, ORDERS, await_totals, counts, run
 
 ROWS = "Customer ID,Date,Amount\n"
 RECEIPTS = "Receipt No,Customer ID,Date,Total\n"
@@ -345,3 +345,26 @@ def test_the_latest_sent_reading_counts(shop: Shop) -> None:
     expect(counts(upload["result"])[2], (3, "360.00"))
     mei.send(mei.read(upload, ["amount=Total"]))
     assert "amount=Total" in mei.read(mei.store({"week.csv": TAXED}))["answers"]
+
+
+def test_a_week_is_known_although_older_orders_have_its_numbers(shop: Shop) -> None:
+    shop.start(dimensions=["product"], identity={}, erasure={"within": "30d"})
+    older = [(f"2026-{3 + n % 8:02}-{13 + n % 15}", 100 + n, f"f{n % 20}", "Cup", 10 + n) for n in range(80)]
+    week = [(f"2026-12-{13 + n % 5}", 300 + n, f"f{n % 20}", "Cup", 10 + n) for n in range(20)]
+    # The number returns for another buyer and for the same one in turn.
+    for n, day in enumerate(["2025-02-14"] * 2 + ["2026-06-14"] * 2 + ["2026-11-24"] * 2 + ["2026-12-15"]):
+        older.append((day, 900 + n, f"a{n}", "Tray", 7))
+        week.append(("2026-12-15", 900 + n, f"a{n}" if n % 2 else f"b{n}", "Pot", 1000 * 2**n))
+
+    def table(rows: list[tuple]) -> str:
+        return ITEMS + "".join(f"{n},{who},{day},{item},1,{price}.00\n" for day, n, who, item, price in sorted(rows))
+
+    run(shop, table(older + week))
+    result = run(shop, table(week))
+    expect((counts(result), conflicts(result)), ([(0, "0.00"), (0, "0.00"), (27, "127390.00")], []))
+    totals: dict[str, tuple[int, int]] = {}
+    for _, _, buyer, _, price in older + week:
+        orders, cents = totals.get(buyer, (0, 0))
+        totals[buyer] = (orders + 1, cents + 100 * price)
+    await_intake(shop)
+    await_totals(shop, totals)
