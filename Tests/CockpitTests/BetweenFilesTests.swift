@@ -118,6 +118,21 @@ extension TestShop.JSON {
         }
     }
 
+    @Test func datesWithinAnUploadShowItsMovesAndNoChurnRate() throws {
+        let files = try FileShop(age: 2)
+        try files.upload(until: 0)
+        try files.upload(until: 7)
+        let shop = try files.upload(until: 14)
+        let (part, whole) = (["period": "2026-03-04..2026-03-06"], ["period": "2026-03-03..2026-03-09"])
+        let overview = try shop.json("/v1/overview", part)
+        #expect(overview.kpi("revenue").number("value") == 960)
+        #expect(overview.kpi("churn_rate").number("value") == nil)
+        #expect(try shop.json("/v1/overview", whole).kpi("churn_rate").number("value") == 0.1077)
+        let tiers = try shop.json("/v1/tiers", part)
+        #expect(["from", "to"].map(tiers.object("moves_period").string) == ["2026-03-03", "2026-03-09"])
+        #expect(tiers.objects("rungs").first?.number("left") == 14)
+    }
+
     @Test func aFileInWhichCustomersStayAwayRaisesTheAlert() throws {
         let files = try FileShop(age: 2)
         try files.upload(until: 0)

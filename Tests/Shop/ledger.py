@@ -116,12 +116,12 @@ class Ledger:
 
         return {person.id: (spend(person, 31), spend(person, 1)) for person in self.buyers()}
 
-    def figures(self) -> dict[str, float]:
-        """Returns the cockpit's figures for the 30 days up to yesterday."""
-        baskets = [[order.kept for order in person.sales(1) if order.days_ago <= 30] for person in self.people]
-        alive = [person for person in self.people if person.sales(31) and self.tier(person, 31) != "lost"]
+    def figures(self, first: int = 30, last: int = 1) -> dict[str, float]:
+        """Returns the cockpit's figures from `first` to `last` days ago."""
+        baskets = [[order.kept for order in person.sales(last) if order.days_ago <= first] for person in self.people]
+        alive = [each for each in self.people if each.sales(first + 1) and self.tier(each, first + 1) != "lost"]
         return {
             "revenue": sum(map(sum, baskets)) / 100,
             "repeat_rate": sum(len(basket) > 1 for basket in baskets) / sum(map(bool, baskets)),
-            "churn_rate": sum(self.tier(person, 1) == "lost" for person in alive) / len(alive),
+            "churn_rate": sum(self.tier(person, last) == "lost" for person in alive) / len(alive),
         }

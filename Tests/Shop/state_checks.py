@@ -1,6 +1,7 @@
 """Compares the state and the cockpit's figures with the ledger. Each check yields its disagreements."""
 
 import collections
+import datetime
 import itertools
 import json
 import statistics
@@ -89,16 +90,23 @@ def visitors(site: Installation, ledger: Ledger) -> Iterator[str]:
         yield f"the cockpit shows {found} visitors, not {len(ledger.visitors)}"
 
 
-def figure(name: str, site: Installation, ledger: Ledger) -> Iterator[str]:
-    found = {kpi["id"]: kpi["value"] for kpi in json.loads(site.cockpit("/v1/overview"))["kpis"]}[name]
-    wanted = ledger.figures()[name]
+def figure(name: str, site: Installation, ledger: Ledger, *days_ago: int) -> Iterator[str]:
+    """Checks the default period, or the one between two days."""
+    overview = json.loads(site.cockpit("/v1/overview"))
+    if days_ago:
+        yesterday = datetime.date.fromisoformat(overview["period"]["to"])
+        dates = "..".join(str(yesterday - datetime.timedelta(ago - 1)) for ago in days_ago)
+        overview = json.loads(site.cockpit(f"/v1/overview?period={dates}"))
+    found = {kpi["id"]: kpi["value"] for kpi in overview["kpis"]}[name]
+    wanted = ledger.figures(*days_ago)[name]
     if found is None or abs(float(found) - wanted) > 0.0001:
-        yield f"the {name} is {found}, not {wanted:.4f}"
+        yield f"the {name} of {overview['period']['name']} is {found}, not {wanted:.4f}"
 
 
 def revenue(site: Installation, ledger: Ledger) -> Iterator[str]:
-    yield from figure("revenue", site, ledger)
-    yield from figure("repeat_rate", site, ledger)
+    for name in ("revenue", "repeat_rate"):
+        yield from figure(name, site, ledger)
+        yield from figure(name, site, ledger, 26, 4)
 
 
 def winners_and_losers(site: Installation, ledger: Ledger) -> Iterator[str]:

@@ -270,7 +270,7 @@ enum Parameters {
         "where", "q", "contactable", "moved", "on", "from", "to", "restated", "ordered", "min_orders", "first_ordered",
         "split",
     ]
-    static let portraits: [String] = filter + ["days", "ladder", "dimension", "region"]
+    static let portraits: [String] = filter + ["days", "ladder", "dimension", "region", "period", "compare"]
     static let count: [String] = filter + ["sum"]
     static let customers: [String] = filter + ["sort", "limit"]
     static let customerPage: [String] = customers + ["sum", "page"]

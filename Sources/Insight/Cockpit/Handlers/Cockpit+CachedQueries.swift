@@ -51,6 +51,24 @@ extension Cockpit {
             ? compute() : aggregatesCache.histories.value(key, requiresFresh: true, compute)
     }
 
+    /// Returns nil if a shard is unavailable.
+    func rangeBuyers(_ periods: PeriodPair, _ aggregates: CustomerAggregates) throws(Problem) -> RangeBuyers? {
+        let condition = aggregates.filter?.condition ?? ""
+        let totals = [periods.days, periods.earlier].map { aggregates.days.totals($0) }
+        // A late order or refund changes the totals, and a merger changes the number of customers.
+        let key = "\(periods) \(totals) \(AllShards(shards).customerCount) \(condition)"
+        return try aggregatesCache.rangeBuyers.value(key, requiresFresh: true) { () throws(Problem) in
+            let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())
+            let (parts, metadata) = shards.map { shard in
+                (try? Selection(criteria, shard, display)).map { RangeBuyers($0, periods) }
+            }
+            let counted = parts.compactMap(\.self)
+            guard counted.count == metadata.shardCount, var total = counted.first else { return nil }
+            for part in counted.dropFirst() { total.add(part) }
+            return total
+        }
+    }
+
     /// Returns the digests of the present and former ids of the customers who match.
     func ids(matching condition: String) throws(Problem) -> Set<Digest> {
         let (criteria, display) = (CustomerQuery(["where": condition]), try displayFit())

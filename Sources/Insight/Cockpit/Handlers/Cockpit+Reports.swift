@@ -64,8 +64,9 @@ extension Cockpit {
         let period = try period(request, daily)
         let first = period.days(comparedBy: comparison).lowerBound - 1
         let sourced = try withAlertSources(comparable(daily, on: period.days, since: first))
-        let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
+        var shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: period.days(comparedBy: comparison))
+        if period.isRange { shown.use(try rangeBuyers(periods, daily.aggregates)) }
         let guests = GuestRevenue(options.guestSales(), periods, shown)
         var change = try revenueChange(daily.aggregates, periods, guests)
         if let ids = change?.customerIDs {

@@ -51,6 +51,10 @@ package struct ChangeCalendar: Sendable {
         return enclosing(days.lowerBound - 1).lowerBound + 1...enclosing(days.upperBound).upperBound
     }
 
+    /// Returns the days whose moves a report on `period` can show for `days`. Chosen dates may lie within one upload,
+    /// where nobody would seem to move.
+    func moveDays(_ days: DayRange, of period: Period) -> DayRange { period.isRange ? wholeFiles(days) : days }
+
     /// Returns how far the files had reached before a change was decided at `time`. The first files emit no events, so
     /// they precede every change.
     func endOfFiles(before time: Int64) -> Int64 {

@@ -39,7 +39,7 @@ extension HistoryQueries {
             let ranges: [DayRange] =
                 switch period.kind {
                 case .days: (first..<aggregates.today + 1).map { DayRange(length: period.days.length, until: $0) }
-                case .calendar: rewritesAllDays ? HistoryQueries.ranges(toSaveFor: period) : []
+                case .calendar, .range: rewritesAllDays ? HistoryQueries.ranges(toSaveFor: period) : []
                 }
             for range in ranges {
                 if let found = days.buyers(range, period.kind) {

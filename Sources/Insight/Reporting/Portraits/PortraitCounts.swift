@@ -64,18 +64,22 @@ struct PortraitCounts: Mergeable {
     private(set) var sales: OrderBreakdown
     /// Whether all orders of the earlier period in `sales` are known.
     let isCompared: Bool
+    /// Whether `sales` covers other days than the window of the other counts.
+    let hasChosenPeriod: Bool
+    /// Whether orders of the chosen period may have been rolled up, which deletes their dimensions.
+    private(set) var lacksDimensions = false
     private(set) var regions = TextTable(emptyRow: Region())
     private(set) var unknownRegion = Region()
 
-    init(_ layout: PortraitLayout, shop: CustomerAggregates) {
+    init(_ layout: PortraitLayout, shop: CustomerAggregates, chosen: PeriodPair?) {
         self.layout = layout
+        hasChosenPeriod = chosen != nil
         // A comparison needs whole days. Without one, today's orders count too.
         let wholeDays = DayRange(length: layout.days, until: shop.lastWholeDay)
-        let earlier = wholeDays.earlier(by: layout.days)
+        let earlier = chosen?.earlier ?? wholeDays.earlier(by: layout.days)
         isCompared = shop.days.covers(earlier)
-        sales = OrderBreakdown(
-            isCompared ? wholeDays : DayRange(length: layout.days, until: shop.today), earlier: earlier,
-            region: layout.region, layout.schema)
+        let window = isCompared ? wholeDays : DayRange(length: layout.days, until: shop.today)
+        sales = OrderBreakdown(chosen?.days ?? window, earlier: earlier, region: layout.region, layout.schema)
         let (schema, rungCount) = (layout.schema, layout.ladderSource?.rungs.count ?? 0)
         attributes = schema.attributes.indices.filter { schema.attributes[$0].type != .contact }
             .map { Distribution(schema, field: $0) }
@@ -89,6 +93,7 @@ struct PortraitCounts: Mergeable {
     /// Counts one customer. `risk` is their churn risk in millionths.
     mutating func count(_ ordinal: Int, _ reader: CustomerReader, rung: Int?, risk: Int64?) {
         sales.count(ordinal, reader)
+        if hasChosenPeriod, reader.rolledUpDays(of: ordinal)?.overlaps(sales.days) == true { lacksDimensions = true }
         let portrait = reader.portrait(of: ordinal)
         let customer = customers
         customers += 1
@@ -128,6 +133,7 @@ struct PortraitCounts: Mergeable {
         hours.add(other.hours)
         untimedOrders.add(other.untimedOrders)
         sales.add(other.sales)
+        lacksDimensions = lacksDimensions || other.lacksDimensions
         regions.add(other.regions)
         unknownRegion.add(other.unknownRegion)
     }

@@ -4,8 +4,8 @@ import Model
 import Rules
 
 package struct PortraitLayout: Sendable, Equatable {
-    /// The request parameters that `init` reads.
-    package static let parameters = ["days", "ladder", "dimension", "region"]
+    /// The request parameters that shape the report, apart from those that select its customers.
+    package static let parameters = ["days", "ladder", "dimension", "region", "period", "compare"]
 
     let schema: PortraitSchema
     let tags: [String]

@@ -36,6 +36,19 @@ package struct PortraitScan {
             selectsOnBehaviour: criteria.source.condition.map(shop.rules.selectsOnBehaviour) == true)
     }
 
+    /// Returns the days of the sales and of their comparison, if the request has a `period`.
+    private func chosenPeriods() throws(Problem) -> PeriodPair? {
+        let comparison = try Period.Comparison(parameter: parameters["compare"])
+        guard let text = parameters["period"], !text.isEmpty else { return nil }
+        let period = try Period(parameter: text, firstDay: shop.days.first, lastWholeDay: shop.lastWholeDay)
+        guard shop.days.covers(period.days) else {
+            throw .invalidParameter("period", text, "its orders are not all known")
+        }
+        // The report compares plain sums, so both periods need the same length.
+        let end = period.days(comparedBy: comparison).upperBound
+        return PeriodPair(period.days, earlier: DayRange(length: period.days.length, until: end))
+    }
+
     private func scan(_ shard: ShardView) throws(Problem) -> Part {
         let layout = try PortraitLayout(parameters, shard.engine.rules)
         var criteria = criteria
@@ -48,7 +61,7 @@ package struct PortraitScan {
         let scorer = needsScorer ? CustomerReader(shard, Query(against: scoringRules)) : nil
         let rungIndices = layout.ladder.map(query.rules.rungIndices) ?? []
         let onlyBuyers = layout.ladder.map(query.rules.basis) == .buyers
-        var partial = PortraitCounts(layout, shop: shop)
+        var partial = PortraitCounts(layout, shop: shop, chosen: try chosenPeriods())
         let incomplete = try selection.forEach(of: candidates, isDisconnected) { ordinal, features in
             let isLeftOut = onlyBuyers && features.ordersTotal == 0
             if isLeftOut { partial.omitsProspects = true }

@@ -126,6 +126,7 @@ package struct PortraitsReport {
 
     /// Writes the values that sold most in either period, so that a value whose sales collapsed is still listed.
     private func writeSales(of dimension: Int, to json: JSONWriter) {
+        if counts.lacksDimensions { return }
         let split = counts.sales.dimensions[dimension]
         let isCompared = counts.isCompared && counts.sales.hasAllDimensions && counts.sales.isComparable(split)
         let top = split.values.top(PortraitsReport.maxValues) {
@@ -170,10 +171,21 @@ package struct PortraitsReport {
 
     // MARK: Regions
 
+    /// Those that sold in a chosen period come first, because they may have sold nothing since.
+    private func topRegions() -> [TextTable<PortraitCounts.Region>.Entry] {
+        let limit = PortraitsReport.maxRegions
+        let recent = counts.regions.top(limit) { $0.revenue }
+        guard counts.hasChosenPeriod else { return recent }
+        let sold = counts.sales.regions.values.top(limit) { max($0.now.revenue, $0.before.revenue) }
+        var texts: [[UInt8]] = sold.map { $0.text }
+        for entry in recent where !texts.contains(entry.text) { texts.append(entry.text) }
+        return texts.prefix(limit).map { (text: $0, row: counts.regions[$0]) }
+    }
+
     private func writeRegions(to json: JSONWriter) {
         guard let field = layout.region else { return json.string("regions", nil) }
         let name = layout.schema.attributes[field].name
-        let rows = counts.regions.top(PortraitsReport.maxRegions) { $0.revenue }
+        let rows = topRegions()
         let all = counts.regions.entries.reduce(into: counts.unknownRegion) { $0.add($1.row) }
         json.object("regions") {
             json.string("attribute", name)

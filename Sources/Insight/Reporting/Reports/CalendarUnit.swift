@@ -78,6 +78,15 @@ extension DayRange {
 
     func earlier(by days: Int64) -> DayRange { lowerBound - days...upperBound - days }
 
+    /// The same dates a year earlier. 29 February becomes the 28th.
+    var yearEarlier: DayRange {
+        func shifted(_ day: Int64) -> Int64 {
+            let month = CalendarUnit.month.days(of: CalendarUnit.month.number(of: day) - 12)
+            return Swift.min(month.upperBound, month.lowerBound + CivilTime.date(ofDay: day).day - 1)
+        }
+        return shifted(lowerBound)...shifted(upperBound)
+    }
+
     /// Writes the `from` and `to` members.
     func write(to json: JSONWriter) {
         json.string("from", dayText(lowerBound))

@@ -28,6 +28,7 @@ package final class CustomerAggregatesCache: Sendable {
     /// Recent responses of the portraits report, which breaks customers down by their attributes. They are stored as
     /// JSON object members without the enclosing braces.
     package let portraits = ResultCache<[UInt8]>()
+    package let rangeBuyers = ResultCache<RangeBuyers?>(freshAge: 120_000, keeps: { $0 != nil })
     package let changes = ResultCache<RevenueChange?>(freshAge: 300_000, keeps: { $0 != nil })
     package let revenueByRung = ResultCache<RevenueByRung?>(freshAge: 120_000, keeps: { $0 != nil })
     package let histories = ResultCache<SelectionHistory>(freshAge: 120_000)
@@ -92,6 +93,7 @@ package final class CustomerAggregatesCache: Sendable {
         }
         selections.removeAll()
         portraits.removeAll()
+        rangeBuyers.removeAll()
         changes.removeAll()
         revenueByRung.removeAll()
         histories.removeAll()

@@ -126,6 +126,8 @@ package struct DailyAggregates {
         return try stored(HistoryQueries.revenueAtRiskKey(aggregates.currency, days: horizon), day).map { Double($0) }
     }
 
+    package mutating func use(_ buyers: RangeBuyers?) { aggregates.days.rangeBuyers = buyers }
+
     /// Returns the share of buyers who ordered at least twice.
     func repeatRate(_ days: DayRange, _ kind: Period.Kind) throws(DatabaseFailure) -> Double? {
         guard hasRevenue(days) else { return nil }

@@ -50,6 +50,8 @@ package struct OrderDays: Sendable {
     package var opening: Int64
     /// A period that a report shows even though it begins before `opening`. Its values include only the known orders.
     var openingPeriod: DayRange?
+    /// The buyers of the dates that a report has chosen.
+    var rangeBuyers: RangeBuyers?
     /// The day of the newest order that has been rolled up into a total.
     private var newestRolledUp = Int64.min
 
@@ -219,12 +221,13 @@ package struct OrderDays: Sendable {
     /// Returns the revenue from customers in the month of their first order.
     func newRevenue(_ days: DayRange) -> Int128? { covers(days) ? newRevenue[indices(days)].reduce(0, +) : nil }
 
-    /// Returns the buyer counts for `days`. The range must have one of `Period.lengths` or lie within one calendar
-    /// period.
+    /// Returns the buyer counts for `days`. The range must have one of `Period.lengths`, lie within one calendar
+    /// period, or be counted in `rangeBuyers`.
     func buyers(_ days: DayRange, _ kind: Period.Kind) -> Buyers? {
         guard covers(days) else { return nil }
         let elements: ArraySlice<Buyers>
         switch kind {
+        case .range: return rangeBuyers?.counts[days]
         case .days:
             guard let run = Period.lengths.firstIndex(of: days.length) else { return nil }
             elements = rollingBuyers[indices(start...days.upperBound, run: run)]

@@ -159,14 +159,16 @@ package struct Overview {
                 id: "repeat_rate", unit: .share, better: "up", values: repeatRates,
                 link: daily.link(orderedIn: period.days, minOrders: 2), isSum: false, expectedOn: ordersComparedOn))
         if let lost = LostRungs(aggregates.rules) {
-            let rates = try daily.churnRates(ranges)
+            let calendar = try daily.sourceCalendar(lost.index)
+            let known = ranges.filter { calendar.moveDays($0, of: period) == $0 }
+            let rates = try daily.churnRates(known)
             let smallBase = try daily.smallChurnBase(period.days, lost)
             let hasRate = rates[period.days] != nil && smallBase == nil
             let expectedOn = try hasRate ? expected.comparisonOfChurn(lost) : expected.churnRate(lost)
             kpis.append(
                 KPI(
                     id: "churn_rate", unit: .share, better: "down", values: rates,
-                    link: try daily.link(lost.arrivals(in: period.days)),
+                    link: try known.contains(period.days) ? daily.link(lost.arrivals(in: period.days)) : nil,
                     isFilling: try !daily.hasLostCustomers(before: compared), smallBase: smallBase,
                     expectedOn: expectedOn))
         }

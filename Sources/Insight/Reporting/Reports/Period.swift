@@ -5,6 +5,8 @@ package struct Period: Sendable {
         /// A fixed number of days.
         case days
         case calendar(CalendarUnit)
+        /// Any two dates.
+        case range
     }
 
     package enum Comparison: String, CaseIterable {
@@ -39,6 +41,14 @@ package struct Period: Sendable {
         isCurrent = days.upperBound == lastWholeDay
     }
 
+    /// A range that is exactly a month, quarter or year becomes that period, so that it has only one comparison.
+    private init(range: DayRange, lastWholeDay: Int64) {
+        let unit = CalendarUnit.allCases.first { $0.days(of: $0.number(of: range.lowerBound)) == range }
+        kind = unit.map(Kind.calendar) ?? .range
+        days = range
+        isCurrent = range.upperBound == lastWholeDay
+    }
+
     /// Parses the `period` parameter. `firstDay` is the first day with data.
     package init(parameter: String?, firstDay: Int64, lastWholeDay: Int64) throws(Problem) {
         let text = parameter.flatMap { $0.isEmpty ? nil : $0 } ?? "30d"
@@ -53,10 +63,17 @@ package struct Period: Sendable {
                     "period", text, "the data runs from \(unit.name(of: first)) to \(unit.name(of: last))")
             }
             self.init(unit, number: number, lastWholeDay: lastWholeDay)
+        } else if let range = DayRange(text: text) {
+            let known: DayRange = min(firstDay, lastWholeDay)...lastWholeDay
+            guard range.overlaps(known) else {
+                throw .invalidParameter("period", text, "the data covers \(known.text)")
+            }
+            self.init(range: range.clamped(to: known), lastWholeDay: lastWholeDay)
         } else {
             throw .invalidParameter(
                 "period", text,
-                "expected 7d, 30d, 90d, month, quarter, year, or a name such as 2026-01, 2026-Q1 or 2026"
+                "expected 7d, 30d, 90d, month, quarter, year, a name such as 2026-01, 2026-Q1 or 2026, or "
+                    + DayRange.form
             )
         }
     }
@@ -66,6 +83,8 @@ package struct Period: Sendable {
         lengths.map { Period(length: $0, lastWholeDay: lastWholeDay) }
             + CalendarUnit.allCases.map { Period($0, lastWholeDay: lastWholeDay) }
     }
+
+    package var isRange: Bool { if case .range = kind { true } else { false } }
 
     /// False for a calendar period that has not ended yet.
     var isComplete: Bool {
@@ -84,14 +103,17 @@ package struct Period: Sendable {
         switch kind {
         case .days: days.earlier(by: comparison == .year ? 365 : days.length)
         case .calendar(let unit): earlier(comparison == .year ? 12 / unit.months : 1, unit)
+        // A longer range would overlap the same dates of the year before.
+        case .range: comparison == .year && days.length <= 365 ? days.yearEarlier : days.earlier(by: days.length)
         }
     }
 
     /// The days behind each value of a KPI's series, oldest first. The last element is this period.
     var series: [DayRange] {
-        (0..<Period.seriesLength).reversed().map { count in
+        let length: Int64 = isRange ? 1 : Period.seriesLength
+        return (0..<length).reversed().map { count in
             switch kind {
-            case .days: days.earlier(by: 7 * count)
+            case .days, .range: days.earlier(by: 7 * count)
             case .calendar(let unit): earlier(count, unit)
             }
         }
@@ -106,6 +128,9 @@ package struct Period: Sendable {
             case .days:
                 json.string("name", "\(days.length)d")
                 json.string("kind", "days")
+            case .range:
+                json.string("name", days.text)
+                json.string("kind", "range")
             case .calendar(let unit):
                 let number = unit.number(of: days.lowerBound)
                 json.string("name", unit.name(of: number))

@@ -19,7 +19,8 @@ package struct TiersReport {
 
     package func write(to json: JSONWriter) throws(DatabaseFailure) {
         let source = aggregates.rules.ladders[ladder].source
-        let moves = try daily.moves(on: ladder, in: period.days)
+        let moveDays = try daily.sourceCalendar(ladder).moveDays(period.days, of: period)
+        let moves = try daily.moves(on: ladder, in: moveDays)
         let past = daily.source(ladder)
         let since = try past.log?.store.firstDayWithRungCounts(on: source.name)
         period.write(firstDay: daily.firstDay, to: json)
@@ -31,7 +32,8 @@ package struct TiersReport {
             for rung in source.rungs.indices { write(rung: rung, of: source, moves, to: json) }
         }
         writeRevenueAtStart(of: source, to: json)
-        if let moves { write(moves, on: source.name, to: json) } else { json.string("flows", nil) }
+        json.object("moves_period") { moveDays.write(to: json) }
+        if let moves { write(moves, on: source.name, in: moveDays, to: json) } else { json.string("flows", nil) }
         aggregates.writeNonBuyers(to: json)
         json.object("matrix") { writeMatrix(to: json) }
         json.array("funnel") { writeFunnel(to: json) }
@@ -71,13 +73,13 @@ package struct TiersReport {
         }
     }
 
-    private func write(_ moves: [HistoryStore.Move: Int], on ladder: String, to json: JSONWriter) {
+    private func write(_ moves: [HistoryStore.Move: Int], on ladder: String, in days: DayRange, to json: JSONWriter) {
         json.objects("flows", moves.largestFirst) { move, count in
             json.string("from", move.from)
             json.string("to", move.to)
             json.number("customers", Int64(count))
             let from: HistoryStore.Origin = move.from.map { .rung($0) } ?? .noRung
-            var query = MovementQuery(span: .range(period.days), ladder: ladder, from: from, to: [move.to])
+            var query = MovementQuery(span: .range(days), ladder: ladder, from: from, to: [move.to])
             query.isRestated = daily.isRestated(self.ladder)
             json.link(aggregates.narrowed(query.link))
         }
