@@ -25,7 +25,7 @@ import {
 import { amount, trend, ring } from './charts.js';
 import { isOpen, reason } from './follow-up.js';
 import { problemNotice, stopWords } from './operations.js';
-import { dayCount, during, period, periodName, periodControl, periodDates } from './periods.js';
+import { comparisons, dayCount, during, duringPeriod, fitsYear, period, periodName, periodControl, periodDates } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
 import { guestsSentence, lengthsSentence, moversCard, revenueCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
@@ -77,7 +77,7 @@ function comingNote(kpis) {
 
 function figures(x, q) {
   const best = bestName(),
-    was = q.compare === 'year' ? 'was.year' : 'was';
+    was = q.compare === 'year' && fitsYear(x.period) ? 'was.year' : 'was';
   const needsAdjusting = k => !k.at && dayCount(x.period) !== dayCount(x.comparison);
   const earlier = ({ at, unit, previous, like_for_like: restated }) =>
     at && restated
@@ -117,7 +117,7 @@ function headline(x) {
   const { value } = x.kpis.find(k => k.id === 'revenue'),
     shift = shiftSentence(x.change);
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
-  const revenue = t('overview.revenue', { x: shortMoney(value), period: t('during', { days: periodName(x.period) }) });
+  const revenue = t('overview.revenue', { x: shortMoney(value), period: duringPeriod(x.period) });
   const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : lengthsSentence(x),
     // The first tile has the revenue. It is repeated only as the start of a sentence on the guests' amount.
     lead = [verdict, shift && x.guests?.revenue > 0 && revenue, guestsSentence(x.guests)].filter(Boolean);
@@ -304,14 +304,7 @@ export default {
     return { ...x, callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload, isChanging };
   },
   figures: x => hasNonBuyers(x) || x.ladders.some(l => sum(l.rungs, 'customers')),
-  period(x, { q }) {
-    const compare = ['previous', 'year'].map(name => [
-      t(`compare.${name}`),
-      href('overview', { ...q, compare: name === 'year' ? name : null }),
-      (q.compare === 'year') === (name === 'year'),
-    ]);
-    return periodControl('overview', q, x.period, compare);
-  },
+  period: (x, { q }) => periodControl('overview', q, x.period, comparisons('overview', q, x.period)),
   render(x, { q }) {
     const [first, second] = headline(x),
       [main] = x.ladders,

@@ -1,5 +1,6 @@
 // The period of a view: its name, its dates, and the controls that choose it.
-import { href } from './api.js';
+import { ask, change, href } from './api.js';
+import { InvalidField, inputField, openDialog } from './dialog.js';
 import { h, t, translation, icon, dated, monthName, pct, zh, DAY, popup, warnedTag } from './ui.js';
 
 /**
@@ -9,6 +10,7 @@ import { h, t, translation, icon, dated, monthName, pct, zh, DAY, popup, warnedT
  */
 
 const DEFAULT = '30d';
+const isCalendar = kind => kind !== 'days' && kind !== 'range';
 
 /** @type {(query: Object<string, string>) => string} The period that a view's URL asks for. */
 export const period = query => query.period || DEFAULT;
@@ -47,7 +49,7 @@ export function splitName(parameter) {
 
 /** @type {(period: Period) => string} */
 function title({ name, kind }) {
-  if (kind === 'days') return daysName(name);
+  if (!isCalendar(kind)) return daysName(name);
   if (kind === 'month') return monthName(name, { month: 'long', year: 'numeric' });
   const [year, quarter] = name.split('-Q');
   return quarter ? t('period.quarter.name', { year, quarter }) : t('period.year.name', { year });
@@ -55,6 +57,9 @@ function title({ name, kind }) {
 
 /** @type {(period: Period) => string} The period as part of a sentence, such as "the last 30 days" or "Q4 2011". */
 export const periodName = period => (period.complete ? title(period) : t('period.so.far', { period: title(period) }));
+
+/** @type {(period: Period) => string} */
+export const duringPeriod = period => during(period.kind === 'range' ? period.name : periodName(period));
 
 /** @type {(before: number, now: number, format: (x: number) => string) => HTMLElement} A change in sales. */
 export function changeFrom(before, now, format) {
@@ -64,11 +69,36 @@ export function changeFrom(before, now, format) {
   return h('span', { class: now > before ? 'better' : 'worse', title }, now > before ? '+' : '−', size);
 }
 
-/** @type {(words: string, ...groups: [string, string, boolean][][]) => HTMLElement} An option is as in `choices`. */
-export function periodMenu(words, ...groups) {
+/** @type {(view: string, shown: Days) => void} */
+function chooseDates(view, shown) {
+  const fields = ['from', 'to'].map(end => inputField(end, t(end), { type: 'date', required: true, value: shown[end] }));
+  openDialog({ title: t('period'), action: t('rule.apply'), fields }, async ({ from, to }) => {
+    const chosen = { period: [from, to].sort().join('..') };
+    await ask(view, chosen).catch(error => {
+      throw error.status === 400 ? new InvalidField('from', t('period.unknown')) : error;
+    });
+    change(chosen);
+  });
+}
+
+/** @type {(shown: Days) => boolean} A longer period would overlap the same dates of the year before. */
+export const fitsYear = shown => dayCount(shown) <= 365;
+
+/** @type {(view: string, query: Object<string, string>, shown: Days) => Array | false} */
+export const comparisons = (view, query, shown) =>
+  fitsYear(shown) &&
+  ['previous', 'year'].map(name => [
+    t(`compare.${name}`),
+    href(view, { ...query, compare: name === 'year' ? name : null }),
+    (query.compare === 'year') === (name === 'year'),
+  ]);
+
+/** @type {(view: string, shown: Days, words: string, options: Array, more?: Array) => HTMLElement} See `choices`. */
+export function periodMenu(view, shown, words, options, more) {
   const link = ([name, to, isChosen]) => h('a', { href: to, 'aria-current': isChosen && 'true' }, name),
+    dates = h('button', { type: 'button', onclick: () => chooseDates(view, shown) }, t('period.choose')),
     label = [h('span', { class: 'sr' }, t('period'), t('colon')), h('span', {}, words), icon('down', 14)];
-  return popup({ id: 'period' }, label, groups.map((options, i) => h('div', { class: i ? 'apart' : null }, options.map(link))));
+  return popup({ id: 'period' }, label, h('div', {}, options.map(link), dates), more && h('div', { class: 'apart' }, more.map(link)));
 }
 
 /** @type {(n: number) => string} */
@@ -76,11 +106,10 @@ export const lastDays = n => t('period.days', { n });
 
 /**
  * Returns the top bar's control that chooses a period, and steps through calendar periods.
- * @type {(view: string, query: Object<string, string>, shown: Period, ...more: Array) => HTMLElement}
+ * @type {(view: string, query: Object<string, string>, shown: Period, more?: Array) => HTMLElement}
  */
-export function periodControl(view, query, shown, ...more) {
-  const link = name => href(view, { ...query, period: name === DEFAULT ? null : name }),
-    isDays = shown.kind === 'days';
+export function periodControl(view, query, shown, more) {
+  const link = name => href(view, { ...query, period: name === DEFAULT ? null : name });
   const options = [
     ...[7, 30, 90].map(n => [lastDays(n), link(`${n}d`), shown.name === `${n}d`]),
     ...['month', 'quarter', 'year'].map(kind => [t(`period.${kind}`), link(kind), shown.kind === kind]),
@@ -92,8 +121,8 @@ export function periodControl(view, query, shown, ...more) {
   return h(
     'div',
     { class: 'period' },
-    periodMenu(/^\d+d$/.test(shown.name) ? lastDays(parseInt(shown.name)) : title(shown), options, ...more),
-    !isDays && [step(shown.earlier, t('period.earlier'), 'left'), step(shown.later, t('period.later'), 'right')],
+    periodMenu(view, shown, shown.kind === 'days' ? lastDays(parseInt(shown.name)) : title(shown), options, more),
+    isCalendar(shown.kind) && [step(shown.earlier, t('period.earlier'), 'left'), step(shown.later, t('period.later'), 'right')],
   );
 }
 

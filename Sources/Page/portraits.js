@@ -24,7 +24,7 @@ import {
 } from './ui.js';
 import { arrowKeys, explain, folded, scrolling, barList } from './charts.js';
 import { groupingName, groupName, hourName, weekdayName } from './labels.js';
-import { changeFrom, dateRange, lastDays, periodMenu } from './periods.js';
+import { changeFrom, comparisons, dateRange, during, lastDays, periodMenu } from './periods.js';
 import { regionsCard } from './regions.js';
 import { nobody, listFilters, moved } from './selection.js';
 
@@ -37,7 +37,7 @@ import { nobody, listFilters, moved } from './selection.js';
  * @property {(cell: Cell) => string} customers The list of a cell's customers.
  */
 
-const VIEW_PARAMETERS = { days: null, ladder: null, dimension: null, region: null, measure: null };
+const VIEW_PARAMETERS = { days: null, period: null, compare: null, ladder: null, dimension: null, region: null, measure: null };
 
 const EXAMPLE = `attributes: { region: text, born: date, name: contact }
 dimensions: [category, product, channel]
@@ -99,8 +99,9 @@ const countsOrders = ({ by_sales: values }) => values.some(({ sales }) => sales.
 const isCompared = ({ by_sales: values, isWithheld }) =>
   !isWithheld && values.every(({ sales }) => sales.orders_before !== null);
 
-/** @type {(dimension: Object, days: number, links: Links) => HTMLElement} */
-function dimensionCard(dimension, days, links) {
+/** @type {(dimension: Object, response: Object, links: Links) => ?HTMLElement} */
+function dimensionCard(dimension, { days, isDated, sales_period: { from, to } }, links) {
+  if (isDated && !dimension.by_sales.length) return null;
   const [measure, format, head, note] = countsOrders(dimension)
       ? ['orders', num, t('orders.kept'), 'sales.orders']
       : ['revenue', money, t('money'), 'sales.revenue'],
@@ -111,7 +112,7 @@ function dimensionCard(dimension, days, links) {
     h('small', {}, t('n.customers', { n: cell.customers })),
   ];
   const columns = [
-    { head: fieldName(dimension.name), cell: name },
+    { head: fieldName(dimension.name), cell: isDated ? cell => h('bdi', {}, cell.value) : name },
     { head, num: true, cell: ({ sales }) => h('b', {}, format(sales[measure])) },
     isCompared(dimension) && {
       head: t('change'),
@@ -124,7 +125,7 @@ function dimensionCard(dimension, days, links) {
     return plainTable(title, columns, rows);
   };
   return card(
-    { title, note: t(note, { n: days }), kind: 'dimension' },
+    { title, note: t(note, { days: during(isDated ? `${from}..${to}` : `${days}d`) }), kind: 'dimension' },
     dimension.by_sales.length
       ? folded(dimension.by_sales, 8, draw)
       : h('p', { class: 'quiet-text' }, t('portraits.no.values')),
@@ -238,17 +239,17 @@ function missingParts(response) {
 }
 
 /** @type {(response: Object) => ?string} Says what the changes compare, or why there are none. */
-function comparisonNote({ regions, dimensions, sales_period: period, comparison, days, isWithheld }) {
+function comparisonNote({ regions, dimensions, sales_period: period, comparison, isWithheld }) {
   if (!regions && !dimensions.length) return null;
   if (isWithheld) return t('shift.withheld');
-  if (!comparison) return t('sales.not.compared', { n: days });
+  if (!comparison) return t('sales.not.compared');
   return t('sales.compared', { a: dateRange(period), b: dateRange(comparison) });
 }
 
 /** @type {(response: Object) => HTMLElement} */
 function disclosure(response) {
   const { dimensions, comparison, by_time: cells } = response,
-    untimed = sum(cells, 'untimed_orders');
+    untimed = !response.isDated && sum(cells, 'untimed_orders');
   return about(
     t('revenue.no.guests'),
     comparison && dimensions.map(one => !isCompared(one) && t('sales.incomplete', { what: fieldName(one.name) })),
@@ -278,17 +279,20 @@ export default {
       q: q.q,
       ...moved(q),
       days: windowOf(q),
+      period: q.period,
+      compare: q.compare,
       ladder: q.ladder,
       dimension: q.dimension,
       region: q.region,
-    }).then(response => withheldIfSelected(response, q)),
+    }).then(response => withheldIfSelected({ ...response, isDated: Boolean(q.period) }, q)),
   figures: response => response.total,
-  period({ days }, { q }) {
-    const options = [30, 90, 365].map(n => [lastDays(n), href('portraits', { ...q, days: n }), n === days]);
-    return h('div', { class: 'period' }, periodMenu(lastDays(days), options));
+  period({ days, isDated, sales_period: shown }, { q }) {
+    const options = [30, 90, 365].map(n => [lastDays(n), href('portraits', { ...q, days: n, period: null }), !isDated && n === days]),
+      words = isDated ? dateRange(shown) : lastDays(days);
+    return h('div', { class: 'period' }, periodMenu('portraits', shown, words, options, isDated && comparisons('portraits', q, shown)));
   },
   render(response, { q }) {
-    const { total, days, attributes, dimensions, regions } = response,
+    const { total, isDated, attributes, dimensions, regions } = response,
       links = linksOf(q);
     if (!total) return nobody();
     const list = h('a', { href: links.narrowed(null) }, t('portraits.list'));
@@ -302,10 +306,12 @@ export default {
         ...attributes.filter(({ name }) => name !== regions?.attribute).map(one => attributeCard(one, total, links)),
       ]),
       // Long lists stand beside long ones.
-      cardGrid(dimensions.toSorted((a, b) => b.by_sales.length - a.by_sales.length).map(one => dimensionCard(one, days, links))),
-      response.by_rung
-        ? sections({ patterns: [byRungCard(response, links), byTimeCard(response, links)] })
-        : byTimeCard(response, links),
+      cardGrid(dimensions.toSorted((a, b) => b.by_sales.length - a.by_sales.length).map(one => dimensionCard(one, response, links))),
+      // Only sales follow chosen dates. The other counts of orders end today.
+      !isDated &&
+        (response.by_rung
+          ? sections({ patterns: [byRungCard(response, links), byTimeCard(response, links)] })
+          : byTimeCard(response, links)),
       disclosure(response),
     );
   },

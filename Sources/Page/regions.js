@@ -133,11 +133,12 @@ function ranking(regions, attribute, measure, available) {
  * @param {string | undefined} wanted The measure that the URL asks for.
  * @returns {?HTMLElement}
  */
-export function regionsCard({ regions: report, attributes, days, sales_period: period, comparison }, links, wanted) {
+export function regionsCard({ regions: report, attributes, days, sales_period: period, comparison, isDated }, links, wanted) {
   if (!report) return null;
   const { attribute, rows, unknown, all, distinct } = report,
     { map, groups } = grouped(attribute, rows),
-    available = Object.keys(MEASURES).filter(key => key !== 'risk' || all.risk !== null),
+    isMissing = { risk: all.risk === null, repeat_rate: isDated },
+    available = Object.keys(MEASURES).filter(key => !isMissing[key]),
     measure = available.includes(wanted) ? wanted : 'revenue';
   const regions = groups
     .map(({ tile, spellings, rows: parts }) => ({
@@ -157,7 +158,7 @@ export function regionsCard({ regions: report, attributes, days, sales_period: p
     byMeasure = available.map(key => [MEASURES[key].name(), links.view({ measure: key }), key === measure]),
     total = { ...all, revenue: all.sales.revenue },
     overall = available.map(key => `${MEASURES[key].name()} ${shown(total, key)}`).join(t('comma')),
-    note = t('regions.note', { days: dateRange(period), n: days });
+    note = isDated ? t('sales.revenue', { days: dateRange(period) }) : t('regions.note', { days: dateRange(period), n: days });
   return card(
     { title: t('regions', { what: fieldName(attribute) }), note, kind: 'regions' },
     h(

@@ -32,7 +32,7 @@ import { asTable, flows, barList } from './charts.js';
 import { begun } from './changes.js';
 import { pendingMoves, otherLadder } from './delays.js';
 import { mayManage } from './edits.js';
-import { period, periodName, periodControl, periodDates } from './periods.js';
+import { dateRange, duringPeriod, period, periodName, periodControl, periodDates } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
 import { bounds, originDetails, originOn, originTag, runningNotice } from './reconstruction.js';
 
@@ -45,11 +45,14 @@ function movers(x, by) {
 }
 const origin = x => (x.flows ? originOn(x.reconstruction, bounds(x.period)) : null);
 
+// Chosen dates may cut through an upload, whose moves are known only as a whole.
+const moveDays = x => (x.period.kind === 'range' ? dateRange(x.moves_period) : periodName(x.period));
+
 // Which way is up is known for the main ladder, and for any other that declares its ranks.
 const isRanked = x => names.ladders.some((l, i) => l.name === x.ladder && (!i || l.ranks_declared));
 
 // The first sentence: what the best are worth, or those who bring most, and how many came and went.
-function headline(x, days) {
+function headline(x) {
   const earners = x.at_start ?? x.rungs,
     earnerOf = row => earners.find(r => r.rung === row.rung),
     spendOf = row => earnerOf(row)?.spend ?? 0,
@@ -59,7 +62,7 @@ function headline(x, days) {
     count = (n, by) => to(n && movers(x, by), num(n));
   return [
     spend > 0 && earnerOf(best)
-      ? t('tiers.title', { tier, x: pct(spendOf(best) / spend), days })
+      ? t('tiers.title', { tier, x: pct(spendOf(best) / spend), days: duringPeriod(x.period) })
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
     best.left === null
       ? !x.reconstruction?.running && begun(x.since) + t('full.stop')
@@ -67,7 +70,7 @@ function headline(x, days) {
         ? t('tiers.filling')
         : rich('tiers.moved', {
             tier,
-            days,
+            days: moveDays(x),
             n: count(best.left, { from: best.rung }),
             m: count(best.entered, { to: best.rung }),
           }),
@@ -208,7 +211,7 @@ export default {
   render(x, { q }) {
     if (!x.rungs) return heading(t('tiers.without'), t('rules.none.note'));
     const days = periodName(x.period),
-      [first, second] = headline(x, days),
+      [first, second] = headline(x),
       ladders = names.ladders.map((l, i) => [
         ladderName(l.name),
         href('tiers', { ...q, ladder: i ? l.name : null }),
@@ -226,7 +229,7 @@ export default {
       rungs(x, days),
       sections({
         matrix: [
-          moves(x, days),
+          moves(x, moveDays(x)),
           x.matrix.cells.some(c => c.customers) && matrix(x.matrix, main, x.as_of),
           funnel(x),
           isMain && others.length > 0 && card({ title: t('other.ladders'), note: paragraph(...others.map(l => otherLadder(l))) }, kinds),

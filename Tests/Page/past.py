@@ -279,6 +279,7 @@ class Past:
             "since": self.since("changes"),
             "rungs": rungs,
             "at_start": self.at_start(ladder, period) if isKnown else None,
+            "moves_period": period.dates,
             "flows": flows if isKnown else None,
             "matrix": self.matrix(ladder),
             "funnel": self.funnel(),

@@ -1,4 +1,4 @@
-"""The stand-in's periods: a number of whole days, or a calendar month, quarter or year."""
+"""The stand-in's periods: a number of whole days, two dates, or a calendar month, quarter or year."""
 
 import datetime
 import re
@@ -38,6 +38,10 @@ class Period(typing.NamedTuple):
             return Period("days", end - (int(text[:-1]) - 1) * ONE_DAY, end)
         if text in MONTHS:
             return Period.calendar(text, end, end)
+        if ".." in text:
+            first, last = map(datetime.date.fromisoformat, text.split(".."))
+            if max(first, begin) <= min(last, end):
+                return Period("range", max(first, begin), min(last, end))
         if found := re.fullmatch(r"(\d{4})(?:-(0[1-9]|1[0-2])|-Q([1-4]))?", text):
             year, month, quarter = found.groups()
             day = datetime.date(int(year), int(month or 3 * int(quarter or 1)), 1)
@@ -57,13 +61,13 @@ class Period(typing.NamedTuple):
 
     @property
     def is_complete(self) -> bool:
-        return self.kind == "days" or self.last + ONE_DAY == month_start(self.first, MONTHS[self.kind])
+        return self.kind not in MONTHS or self.last + ONE_DAY == month_start(self.first, MONTHS[self.kind])
 
     @property
     def name(self) -> str:
         year, month = self.first.year, self.first.month
         names = {"month": f"{year}-{month:02}", "quarter": f"{year}-Q{month // 3 + 1}", "year": str(year)}
-        return names.get(self.kind, f"{self.days}d")
+        return names.get(self.kind, self.range if self.kind == "range" else f"{self.days}d")
 
     @property
     def range(self) -> str:
@@ -76,13 +80,13 @@ class Period(typing.NamedTuple):
 
     def step(self, count: int) -> "Period":
         """Returns a whole period that is `count` steps later. A step is a week for a period of days."""
-        if self.kind == "days":
+        if self.kind not in MONTHS:
             return Period("days", self.first + 7 * count * ONE_DAY, self.last + 7 * count * ONE_DAY)
         return Period.calendar(self.kind, month_start(self.first, count * MONTHS[self.kind]), datetime.date.max)
 
     def comparison(self, is_year: bool) -> "Period":
         """Returns the period before this one or a year earlier. It is cut short if this one is unfinished."""
-        if self.kind == "days":
+        if self.kind not in MONTHS:
             shift = (365 if is_year else self.days) * ONE_DAY
             return Period("days", self.first - shift, self.last - shift)
         whole = self.step(-12 // MONTHS[self.kind] if is_year else -1)
@@ -91,7 +95,7 @@ class Period(typing.NamedTuple):
 
     def describe(self, begin: datetime.date, end: datetime.date) -> Answer:
         """Returns the `period` object of a response."""
-        earlier, later, has_steps = self.step(-1), self.step(1), self.kind != "days"
+        earlier, later, has_steps = self.step(-1), self.step(1), self.kind in MONTHS
         return {
             "name": self.name,
             "kind": self.kind,

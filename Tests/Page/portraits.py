@@ -76,7 +76,8 @@ def undeclared(query: Query, total: int) -> Answer:
         rule = f"orders(365d, weekday == {weekday} && hour == {hour}) > 0"
         times.append(cell(query, orders * 3 // 4, rule, weekday=weekday, hour=hour, orders=orders, untimed_orders=0))
     empty = {"attributes": [], "tags": [], "dimensions": [], "by_rung": None, "regions": None}
-    empty["sales_period"] = {"from": "2025-10-03", "to": "2025-12-31"}
+    first, last = query.get("period", "2025-10-03..2025-12-31").split("..")
+    empty["sales_period"] = {"from": first, "to": last}
     empty["comparison"] = {"from": "2025-07-05", "to": "2025-10-02"} if is_compared(query) else None
     return {"total": total, "days": int(query.get("days", 365)), "by_time": times, **empty}
 

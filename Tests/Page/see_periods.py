@@ -6,6 +6,7 @@ import re
 import urllib.parse
 
 from periods import ONE_DAY, TODAY, month_start
+from portraits import STATES, declare
 from see_figures import count, leads
 from see_risks import Answer, alter, expect_text
 from visit import Place, Visit, expect
@@ -252,3 +253,34 @@ def own_the_daily_chart_names_its_days(place: Place) -> None:
             edge = labels.first.evaluate("label => label.ownerSVGElement.getBoundingClientRect().right")
             expect(len(boxes) >= least and boxes[-1]["right"] <= edge, f"the dates are at {boxes}")
             expect(all(a["right"] < b["left"] for a, b in itertools.pairwise(boxes)), "dates overlap")
+
+
+def choose_dates(visit: Visit, first: datetime.date, last: datetime.date) -> None:
+    """Submits the dialog of the period's menu."""
+    visit.menu("#period").click("#period + .sheet button")
+    visit.page.fill("#dialog-from", str(first))
+    visit.page.fill("#dialog-to", str(last))
+    visit.page.click("dialog .primary")
+
+
+def own_any_two_dates(place: Place) -> None:
+    """They may be given in either order. Dates without data leave the dialog open."""
+    first, last = TODAY - 20 * ONE_DAY, TODAY - 9 * ONE_DAY
+    with Visit(place) as visit:
+        declare(visit.page, STATES)
+        for view, sentence in (("portraits", ".dimension"), ("tiers", ".lead"), ("overview", "h1")):
+            choose_dates(visit.open(view), last, first)
+            visit.answered(f"period={first}..{last}")
+            expect_text(visit, "#period", short(str(first)), short(str(last)))
+            expect_text(visit, sentence, short(str(first)), short(str(last)))
+            expect(not visit.page.locator(".by-time, .period .square, .menu[open]").count(), f"{view} shows too much")
+        # `declare` would turn the refusal into status 200.
+        visit.page.unroute_all(behavior="wait")
+        choose_dates(visit, TODAY, TODAY + ONE_DAY)
+        visit.page.wait_for_selector("dialog .problem:has-text('no whole day')")
+        visit.quiet(isRefused=True)
+    with Visit(place, "zh-CN", "light", 390) as visit:
+        visit.open(f"overview?period={TODAY - 380 * ONE_DAY}..{last}&compare=year")
+        visit.picture("two-dates")
+        visit.fits()
+        expect(not visit.page.locator(".period .apart").count(), "over a year is compared with the year before")
