@@ -247,7 +247,7 @@ export function colour(ladder, name) {
     at = all.indexOf(name),
     lost = rungsOf(ladder).filter(r => r.lost),
     isGrey = lost.length ? lost.some(r => r.name === name) : at === all.length - 1 && at > 0;
-  return at < 0 || isGrey ? 'rank-last' : `rank-${Math.min(at + 1, 7)}`;
+  return at < 0 || isGrey ? 'rank-last' : `rank-${Math.min(rungsOf(ladder).find(r => r.name === name).colour ?? at + 1, 7)}`;
 }
 export const rung = (ladder, name, label = rungName(ladder, name)) =>
   h('span', { class: 'rung' }, mark(ladder, name), h('span', {}, label));

@@ -24,8 +24,12 @@ extension Cockpit {
             json.objects("ladders", version.ladders) { ladder in
                 json.string("name", ladder.name)
                 ladder.writeSettings(to: json)
+                // Without a readable history, the page colours the rungs by their rank.
+                let colours = try? history?.colours(of: ladder)
                 json.array("rungs") {
-                    for rung in ladder.rungs.indices { Cockpit.write(rung: rung, of: ladder, to: json) }
+                    for rung in ladder.rungs.indices {
+                        Cockpit.write(rung: rung, of: ladder, colour: colours?[rung], to: json)
+                    }
                 }
             }
             json.objects("warnings", version.warnings) { warning in
@@ -84,11 +88,12 @@ extension Cockpit {
         }
     }
 
-    private static func write(rung index: Int, of ladder: LadderSource, to json: JSONWriter) {
+    private static func write(rung index: Int, of ladder: LadderSource, colour: Int64?, to json: JSONWriter) {
         let rung = ladder.rungs[index]
         json.object {
             json.string("name", rung.name)
             ladder.writeRankAndLostFlag(of: index, to: json)
+            if let colour { json.number("colour", colour) }
             for (key, labels) in [("labels", rung.labels), ("display_labels", ladder.displayLabels(of: rung))] {
                 json.object(key) {
                     for (language, label) in labels.sorted(by: { $0.key < $1.key }) { json.string(language, label) }
