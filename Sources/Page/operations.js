@@ -340,11 +340,11 @@ export default {
         'header',
         {},
         h('h1', {}, worst ? t(isGrave ? `trouble.${worst[0]}` : 'well.but', worst[3]) : t('well')),
-        h(
+        !isGrave && h(
           'p',
           { class: 'lead' },
-          !isGrave && (delay < 1 ? t('well.now') : t('well.note', { x: span(delay) })),
-          x.daemon?.backup_age_seconds === null && !isGrave && !isDemo() && [' ', t('backup.none')],
+          delay < 1 ? t('well.now') : t('well.note', { x: span(delay) }),
+          x.daemon?.backup_age_seconds === null && !isDemo() && [' ', t('backup.none')],
         ),
       ),
       isGrave ? card({ title: t('do') }, h('ol', { class: 'lines alerts still' }, all.map(advice))) : null,

@@ -218,6 +218,7 @@ function disclosure(cohorts) {
     known = cells.filter(cell => cell.share !== null);
   return about(
     t('revenue.meaning'),
+    t('revenue.no.guests'),
     known.length && [
       known.some(cell => !cell.complete) && t('cohorts.unfinished'),
       known.length < cells.length && t('cohorts.unknown'),
