@@ -201,11 +201,11 @@ extension MonthlyReportPage {
             stored?.estimates[reason].map { words.pageText("origin.\(reason.rawValue)", ["day": words.date($0)]) }
         }
         var terms: [(String, String)] = []
-        if let span, used.contains(.reconstructed) { terms.append((words.pick("† Reconstructed", "† 倒推"), span)) }
+        if let span, used.contains(.reconstructed) { terms.append((words.pick("† From past orders", "† 按订单补算"), span)) }
         if used.contains(.estimated) {
             let meaning = words.pick(
-                "The figure was reconstructed from incomplete data, so it may differ from what happened.",
-                "根据不完整的数据倒推，可能与实际有出入。")
+                "The figure was worked out from incomplete data, so it may differ from what happened.",
+                "根据不完整的数据补算，可能与实际有出入。")
             terms.append((words.pick("‡ Estimate", "‡ 估算"), words.sentences([meaning] + reasons)))
         }
         return terms
