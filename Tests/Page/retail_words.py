@@ -69,7 +69,7 @@ def check_potential(visit: Visit, shop: Shop) -> None:
     days = re.search(r"Under (\d+) days since the last order", rule)
     expect(days, f"Potential reads {rule!r}")
     silent = customers(shop, f'tier == "potential" && recency >= {days[1]}')
-    expect(f"including {len(silent)} kept for now" in rule, f"{len(silent)} are silent, but Potential reads {rule!r}")
+    expect(f"including {len(silent)} who no longer" in rule, f"{len(silent)} are silent, but Potential reads {rule!r}")
 
 
 def check_customers(visit: Visit, shop: Shop) -> None:

@@ -27,7 +27,7 @@ def own_backtest_in_plain_words(place: Place) -> None:
         words = " ".join(visit.text(".backtest").split())
         for part in ("better than recency alone", "70%", "41%", "58%", "early for 66%", "reached 75%", "reached 62%"):
             expect(part in words, f"the card lacks '{part}'")
-        for part in ("2.7 percentage", "4.4 points", "7,216", "6,310", "no past clicks"):
+        for part in ("2.7 percentage", "4.4 points", "7,216", "6,310", "past clicks are not kept"):
             expect(part in words, f"the card lacks '{part}'")
         for jargon in ("AUC", "Brier", "lost"):
             expect(jargon not in words, f"the backtest says '{jargon}'")

@@ -236,7 +236,8 @@ def see_who_moved_and_who_pays(place: Place) -> None:
             if visit.page.locator(selector).count():
                 leads(visit, selector, count(visit.text(selector)))
         leads(visit, ".stages li:last-child a", count(visit.text(".stages li:last-child b")))
-        if visit.page.locator(".band").count():
+        if visit.page.locator(".movement").count():
+            visit.page.wait_for_selector(".band", state="attached")
             visit.page.get_by_text("Customer movement as a table").click()
             leads(visit, ".as-table .cover", count(visit.text(".as-table .cover")))
             expect(

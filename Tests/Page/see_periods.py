@@ -87,7 +87,7 @@ def own_an_unknown_past_is_explained(place: Place) -> None:
         problem["moves_since"] = None
         page.click(".figure:has-text('Churn rate')")
         visit.answered("moved")
-        expect_text(visit, ".notice", "not known yet", "reconstructing the past")
+        expect_text(visit, ".notice", "not known yet", "working out earlier tiers")
         problem["moves_since"] = str(first)
         page.click(".notice button")
         page.wait_for_selector(f".notice:has-text('History since {short(first)}')")
@@ -141,7 +141,7 @@ def see_revenue_by_month(place: Place) -> None:
         visit.page.get_by_text("Revenue by month as a table").click()
         leads(visit, ".months tbody a", count(visit.text(".months tbody a")))
         if visit.page.locator(".cohorts a.cell").count():
-            leads(visit, ".cohorts .num a", count(visit.text(".cohorts .num a")))
+            leads(visit.unfold(), ".cohorts .num a", count(visit.text(".cohorts .num a")))
             leads(visit, ".cohorts a.cell", count(str(visit.page.locator("a.cell").first.get_attribute("title"))))
         visit.usable()
         visit.quiet()
@@ -183,7 +183,7 @@ def own_months_known_only_as_totals(place: Place) -> None:
     with Visit(place, width=390) as visit:
         alter(visit, "revenue", lengthen)
         alter(visit, "cohorts", forget)
-        visit.open("revenue", ".month")
+        visit.open("revenue", ".month").unfold()
         visit.page.locator(".about summary").click()
         expect_text(visit, "main", "Only the total is known", "known only as totals", "had ordered before")
         expect(visit.page.locator(".month").first.get_attribute("href") is None, "a total has a list")

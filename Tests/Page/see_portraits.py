@@ -42,7 +42,7 @@ def own_portraits_with_nothing_declared(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("customers?in.tier=lost")
         total = number(visit.text("h1"))
-        go(visit, visit.more().get_by_role("link", name="View portrait"))
+        go(visit, visit.more().get_by_role("link", name="See who buys what"))
         expect(number(visit.text("h1")) == total, "the portrait is of other customers than the list")
         visit.page.locator(".about summary").click()
         expect_text(visit, ".chips", "Tier: Lost")

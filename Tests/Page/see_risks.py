@@ -46,10 +46,10 @@ def see_the_risk_of_the_first_follow_up(place: Place) -> None:
         expect_text(visit, ".facts", risk)
         visit.unfold().page.wait_for_selector(".risk .forecast")
         visit.page.wait_for_selector(".radar", state="attached")
-        expect_text(visit, ".risk", f"days is {risk}", "reconstructed from known orders")
+        expect_text(visit, ".risk", f"days is {risk}", "worked out from known orders")
         visit.usable()
         visit.page.locator(".risk .hit").hover(position={"x": 2, "y": 20})
-        expect_text(visit, "#tip", "reconstructed")
+        expect_text(visit, "#tip", "from past orders")
         visit.quiet()
 
 

@@ -243,7 +243,7 @@ def own_editor_leads_with_the_days_of_the_sentence(place: Place) -> None:
             expect_text(visit.open("rules"), ".sentence", f"{days[0]} days")
             fields = [one for one in open_editor(visit).all() if one.is_visible()]
             expect([one.input_value() for one in fields] == days, f"the editor leads with {visit.text('.meaning')!r}")
-            expect_text(visit, ".meaning", "the longer time counts")
+            expect_text(visit, ".meaning", "this limit never falls below")
             visit.picture(f"editor-{days[0]}")
             for entered, wanted in (("60", edited), (days[0], rule)):
                 fields[0].fill(entered)

@@ -267,7 +267,7 @@ def own_upload_refusals(place: Place) -> None:
         visit.page.dispatch_event(".drop", "drop", {"dataTransfer": dropped})
         result = refusal([], {"kind": "format", "table": "<u>.parquet"})
         uploads.finish(".refusal", state="failed", problem={"code": "refused"}, result=result)
-        expect_text(visit, ".refusal", "<u>.parquet", "save the table as XLSX")
+        expect_text(visit, ".refusal", "<u>.parquet", "export the table as XLSX")
         look(visit, "refused")
         visit.quiet(isRefused=True)
     with Visit(place) as visit:

@@ -1,5 +1,6 @@
 """Checks that the page reads typed numbers whole, and that its sentences about rules are plain and true."""
 
+import json
 import re
 
 import server
@@ -148,7 +149,8 @@ def own_a_tier_says_what_else_decides(place: Place) -> None:
         alter(visit, "rules/preview", delay_preview)
         expect_text(
             visit.open("rules", ".rules"), ".rules > li:nth-child(2)",
-            "Under 70 days since the last order (unless they qualify for High value)", "including 483 kept for now")
+            "Under 70 days since the last order (unless they qualify for High value)",
+            "including 483 who no longer qualify")
         expect_text(visit, ".kept", "grace period of 30 days", "182 downgrades are pending", "their tier: 300 today")
         visit.page.click(".about > summary")
         expect_text(
@@ -210,6 +212,63 @@ def own_jargon_is_gone(place: Place) -> None:
     with Visit(place) as visit:
         text = visit.open("rules").page.evaluate(draw)
         expect("0%" not in text and "least often" in text and "no new order" in text, f"the page says {text!r}")
+
+
+UNCLEAR = re.compile(
+    r"(?i)playbook|portrait|reconstruct|kept for now|this period only|separation|\bRisk, \{|time counts"
+    r"|策略|画像|倒推|暂时保留|区分度")
+
+
+def own_unclear_words_are_gone(_: Place) -> None:
+    """No text uses a word of the implementation, except in a path of the manual."""
+    for name in "en.json", "zh-CN.json":
+        catalog = json.loads((server.PAGE / name).read_text())
+        unclear = [key for key, text in catalog.items() if UNCLEAR.search(re.sub(r"docs/[\w/-]+", "", str(text)))]
+        expect(not unclear, f"{name} has unclear words in {unclear}")
+
+
+def own_unneeded_views_are_behind_more(place: Place) -> None:
+    """They show once the fold is open. The way back from another ladder is never folded."""
+    folded = {"tiers": (".movement", ".stages", ".matrix", "main .choices"), "revenue": (".cohorts",)}
+    for language, width, more in (("en-US", 1280, "More"), ("zh-CN", 390, "更多")):
+        for view, selectors in folded.items():
+            with Visit(place, language, width=width) as visit:
+                page = visit.open(view).page
+                parts = [page.locator(selector).first for selector in selectors]
+                expect(not any(part.is_visible() for part in parts), f"{view} shows one of {selectors} at once")
+                expect(visit.text(".sections summary").startswith(more), f"the fold of {view} is not called {more}")
+                visit.unfold()
+                for part in parts:
+                    part.wait_for()
+                visit.picture(f"more-{view}-{language}")
+                visit.fits()
+                visit.usable()
+                visit.quiet()
+    with Visit(place) as visit:
+        visit.open("tiers?ladder=lifecycle", ".subhead .choices")
+
+
+def own_a_second_bound_is_a_limit(place: Place) -> None:
+    """Two bounds on the time since the last order read as one condition with a limit."""
+    cases = {
+        "recency >= 90 && recency >= 3 * horizon": "never falls below",
+        "recency >= 90 || recency >= 3 * horizon": "never rises above",
+        "recency < 30 || recency < 2 * horizon": "never falls below",
+        "recency < 30 && recency < 2 * horizon": "never rises above",
+    }
+    with Visit(place) as visit:
+        alter(visit, "names", lambda names: names.update(fitted={"horizon": 56}))
+        texts = visit.open("rules").page.evaluate(EDITORS, list(cases))
+        for text, limit in zip(texts, cases.values(), strict=True):
+            expect(text.count("order") == 1 and limit in text, f"the editor reads {text!r}")
+
+
+def own_a_count_within_a_text_has_a_singular(place: Place) -> None:
+    """The catalog has such a text only once."""
+    draw = "import('/ui.js').then(({ t }) => [1, 2].map(n => t('orders.in', { n })))"
+    with Visit(place) as visit:
+        texts = visit.open("rules").page.evaluate(draw)
+        expect(texts == ["Orders, 1 day", "Orders, 2 days"], f"they read {texts}")
 
 
 def allow_ladder_edits(visit: Visit) -> list[Answer]:

@@ -33,7 +33,7 @@ ONE_IN = 1 if os.environ.get("RFMD_TEST_LONG") else 4
 # Each file repeats the last days of the week before.
 OVERLAP_DAYS = 3
 ROW = re.compile(r"(?P<invoice>\w+),.*,(?P<quantity>-?\d+),(?P<day>\S+) \S+,\S+,(?P<customer>[\d.]*),[^,]*")
-WHY_ORDERS = "只保存订单总额，不保存每一行的价格"
+WHY_ORDERS = "单品金额未保留，所以不是收入排名"
 REPLAY_CONFIG = "data: whole\ninputs: [{topic: events}]\ntime: {clock: event, zone: UTC}\nmoney: {currency: GBP}\n"
 WHOLE_IMPORT = (
     '"$0" import -c whole.yaml whole.csv -o whole.ndjson && "$0" replay -c whole.yaml --state whole.state whole.ndjson')
