@@ -120,7 +120,8 @@ def see_one_order_of_tiers(place: Place) -> None:
             visit.open(view).page.wait_for_selector(selector, state="attached")
             orders.append(visit.page.locator(selector).all_text_contents())
         expect(all(order == orders[0] for order in orders), f"the orders are {orders}")
-        expect_text(visit, ".column > .card .card-head", "in this order: ")
+        visit.page.click(".about > summary")
+        expect_text(visit, ".about", "in this order: ")
 
 
 def see_revenue_by_month(place: Place) -> None:

@@ -205,7 +205,7 @@ def own_jargon_is_gone(place: Place) -> None:
     """The lowest index is not "more than 0%", and a change by a timer is not "time elapsed"."""
     draw = """async () => {
       const [{ portraitCards }, { changes }] = await Promise.all([import('/portrait.js'), import('/changes.js')]),
-        portrait = { indices: { spending_power: 0, activity: 0, loyalty: 0 }, hours: [] },
+        portrait = { indices: { spending_power: 0, activity: 0, loyalty: 0 }, weekdays: [] },
         row = { at: '2025-01-01', ladder: 'tier', from: 'potential', to: 'lost', cause: { kind: 'deadline' } };
       return portraitCards({ portrait }).at(-1).textContent + changes({ rows: [row] }, row.at).textContent;
     }"""
