@@ -127,15 +127,14 @@ let package = Package(
         library("Insight/History", ["Model", "Disk", "SQLite"]),
         library(
             "Insight/Reporting",
-            [
-                "Model", "Rules", "Engine", "Codec", "Assets", "Threads", "Intake", "Worker", "Feed", "Analysis",
-                "History",
-            ]),
+            ["Model", "Rules", "Engine", "Codec", "Threads", "Intake", "Worker", "Feed", "Analysis", "History"]),
+        library(
+            "Insight/MonthlyReporting", ["Model", "Rules", "Assets", "Intake", "Analysis", "History", "Reporting"]),
         library(
             "Insight/Cockpit",
             [
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Assets", "Disk", "Threads", "HTTPServer", "Intake",
-                "Worker", "Analysis", "History", "Reporting",
+                "Worker", "Analysis", "History", "Reporting", "MonthlyReporting",
             ], assets: ["openapi.json"]),
 
         // Config: reads the configuration file, and compiles it.
@@ -361,7 +360,7 @@ let package = Package(
             "CockpitTests",
             [
                 "Analysis", "Reporting", "Cockpit", "Codec", "Engine", "History", "HTTPServer", "Intake", "Model",
-                "Rules", "ShopSupport", "TestSupport", "Worker", "Feed", "Threads",
+                "Rules", "ShopSupport", "TestSupport", "Worker", "Feed", "Threads", "MonthlyReporting",
             ]),
         tests("SystemdTests", ["TestSupport"]),
         tests("DemoTests", ["Demo", "LocalLog", "Worker", "TestSupport", "Threads"]),

@@ -8,6 +8,7 @@ import Rules
 import Testing
 
 @testable import Cockpit
+@testable import MonthlyReporting
 @testable import Reporting
 
 @Suite struct MonthlyReportTests {

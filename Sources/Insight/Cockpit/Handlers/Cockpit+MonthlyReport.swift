@@ -2,6 +2,7 @@
 import HTTPServer
 import History
 import Model
+import MonthlyReporting
 import Reporting
 import Rules
 

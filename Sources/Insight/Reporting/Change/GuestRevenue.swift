@@ -6,7 +6,7 @@ import Rules
 
 package struct GuestRevenue: Sendable {
     /// The raw values are part of the API, and name the page's texts.
-    enum Statement: String {
+    package enum Statement: String {
         case unknown
         /// There are such orders, but nobody knows which of them the report's filter would select.
         case unfiltered
@@ -16,15 +16,15 @@ package struct GuestRevenue: Sendable {
         case compared
     }
 
-    let periods: PeriodPair
+    package let periods: PeriodPair
     /// Nil if neither period has such orders.
-    private(set) var statement: Statement?
+    package private(set) var statement: Statement?
     /// The guests' revenue in the later period, and that period's revenue with it, in minor units.
-    private(set) var revenue: Int128?
-    private(set) var total: Int128?
+    package private(set) var revenue: Int128?
+    package private(set) var total: Int128?
     /// The guests' revenue in the earlier period, and the change in revenue with guests.
-    private(set) var earlierRevenue: Int128?
-    private(set) var growth: Double?
+    package private(set) var earlierRevenue: Int128?
+    package private(set) var growth: Double?
 
     /// Returns nil for a report on customers who are selected by their behaviour, which a guest does not have.
     package init?(_ sales: GuestSales, _ periods: PeriodPair, _ daily: DailyAggregates) {

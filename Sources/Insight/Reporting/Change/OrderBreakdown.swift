@@ -5,16 +5,16 @@ import Model
 import Rules
 
 /// The orders of one group in both periods.
-struct OrderChange: Mergeable {
+package struct OrderChange: Mergeable {
     private(set) var now = OrderDays.Totals()
     private(set) var before = OrderDays.Totals()
     /// The customers who ordered in either period.
-    private(set) var customers = 0
+    package private(set) var customers = 0
     private(set) var orders = PairedSums()
     private(set) var revenue = PairedSums()
 
     /// The change in revenue, in minor units.
-    var difference: Int128 { now.revenue - before.revenue }
+    package var difference: Int128 { now.revenue - before.revenue }
 
     fileprivate mutating func add(customer: OrderBreakdown.Purchases) {
         guard customer.now.orders + customer.before.orders > 0 else { return }
@@ -27,7 +27,7 @@ struct OrderChange: Mergeable {
             earlier: Double(Int64(clamping: customer.before.revenue)))
     }
 
-    mutating func add(_ other: OrderChange) {
+    package mutating func add(_ other: OrderChange) {
         now.add(other.now)
         before.add(other.before)
         customers += other.customers

@@ -1,14 +1,14 @@
 // Decides what the first sentence of the overview and of the monthly report says. Both only put it into words.
 
 extension RevenueChange {
-    struct Clause {
+    package struct Clause {
         /// One of `rose`, `fell`, `especially` and `but.guests`.
-        let phrase: String
+        package let phrase: String
         var causes: [Cause] = []
     }
 
     /// Names the figure that `growth` is the change of.
-    var subject: String {
+    package var subject: String {
         (periods.differsInLength ? "daily" : "revenue") + (guests?.isPresent == true ? "_without_guests" : "")
     }
 
@@ -22,7 +22,7 @@ extension RevenueChange {
     }
 
     /// The relative change of the sums, whatever the periods' lengths.
-    var plainGrowth: Double { Double(total.difference) / Double(total.before.revenue) }
+    package var plainGrowth: Double { Double(total.difference) / Double(total.before.revenue) }
 
     /// Whether revenue changed by enough to state, both in total and per day.
     package var isLarge: Bool {
@@ -30,7 +30,7 @@ extension RevenueChange {
     }
 
     /// The clauses of the sentence. There are none if the change is small, or if the selection alone may explain it.
-    var headline: [Clause] {
+    package var headline: [Clause] {
         guard isLarge, !isWithheld else { return [] }
         let first = Clause(phrase: total.difference < 0 ? "fell" : "rose")
         if isOffsetByGuests { return [first, Clause(phrase: "but.guests")] }
@@ -40,7 +40,7 @@ extension RevenueChange {
     }
 
     /// The one cause that the sentence names. A customer comes before their region.
-    var leadingCause: Cause? {
+    package var leadingCause: Cause? {
         guard isLarge, !isOffsetByGuests else { return nil }
         let found = tables.compactMap { explanation(in: $0) }
         return found.first(where: \.isCustomer) ?? found.max { abs($0.difference) < abs($1.difference) }

@@ -7,18 +7,18 @@ package struct RevenueChange: Sendable {
     enum Measure: String { case revenue, orders }
 
     /// The change of a customer, a region or a value of a dimension.
-    struct Cause: Sendable {
+    package struct Cause: Sendable {
         /// It is empty for a customer, whose id is then the `text`.
-        let field: String
-        let text: [UInt8]
+        package let field: String
+        package let text: [UInt8]
         let measure: Measure
         /// The measure in the later and in the earlier period. Revenue is in minor units.
-        let now: Int128
-        let before: Int128
+        package let now: Int128
+        package let before: Int128
         /// The change in revenue that it accounts for, in minor units, had both periods been as long as the later one.
         /// It is an estimate if the measure is orders.
         let impact: Double
-        let link: Link
+        package let link: Link
         /// The relative change per day, or nil if there was nothing before.
         let growth: Double?
         /// Whether its customers only switched to or from other values, and spent about as much as before.
@@ -26,23 +26,23 @@ package struct RevenueChange: Sendable {
         /// Those other values, with their change among all customers.
         var counterparts: [Cause] = []
 
-        var value: String { String(decoding: text, as: UTF8.self) }
+        package var value: String { String(decoding: text, as: UTF8.self) }
         var fell: Bool { impact < 0 }
-        var difference: Int128 { now - before }
-        var isCustomer: Bool { field.isEmpty }
+        package var difference: Int128 { now - before }
+        package var isCustomer: Bool { field.isEmpty }
 
         func isSame(as other: Cause) -> Bool { field == other.field && text == other.text }
     }
 
     /// Those who gained and lost most in one field, which is empty for the customers.
-    struct Table: Sendable {
-        let field: String
+    package struct Table: Sendable {
+        package let field: String
         let gained: [Cause]
         let lost: [Cause]
         /// The change among the orders that have no value in the field.
         var unassigned: Int128 = 0
 
-        var rows: [Cause] { gained + lost }
+        package var rows: [Cause] { gained + lost }
     }
 
     private typealias Field = (name: String, split: OrderBreakdown.Split)
@@ -58,35 +58,35 @@ package struct RevenueChange: Sendable {
     /// The number of causes that are checked for a switch.
     private static let maxCandidates = 8
 
-    let periods: PeriodPair
-    let total: OrderChange
+    package let periods: PeriodPair
+    package let total: OrderChange
     private let kinds: [(kind: OrderBreakdown.CustomerKind, change: OrderChange)]
     /// The parts of the change by when the customers ordered. They add up to the change.
-    let split: [(part: SplitPart, change: OrderChange, link: Link)]
+    package let split: [(part: SplitPart, change: OrderChange, link: Link)]
     /// Whether the total changed by more than the usual noise.
     package let isReal: Bool
     /// Whether the report's filter alone may explain any change.
-    let isWithheld: Bool
+    package let isWithheld: Bool
     /// What is known about the orders without a customer, which the totals leave out.
     package var guests: GuestRevenue?
     /// The values that moved both against their own past and against the others, the largest impact first.
     /// Those that run against a real change do not explain it, and come last.
     private(set) var candidates: [Cause] = []
     /// The customers' table comes first. There is none if the change is withheld.
-    private(set) var tables: [Table] = []
+    package private(set) var tables: [Table] = []
     /// The customers' names by id, if the user may see them. They are never cached.
     package var names: [[UInt8]: String] = [:]
 
     package var customerIDs: [[UInt8]] { tables.first?.rows.map(\.text) ?? [] }
     var causes: [Cause] { Array(candidates.prefix(Self.maxCauses)) }
     /// The relative change of the total per day.
-    var growth: Double { periods.growth(total.now.revenue, from: total.before.revenue) ?? 0 }
+    package var growth: Double { periods.growth(total.now.revenue, from: total.before.revenue) ?? 0 }
 
     /// The part of the change that the number of orders explains, at the earlier average order.
-    var fromOrders: Int128 {
+    package var fromOrders: Int128 {
         total.before.revenue * Int128(total.now.orders - total.before.orders) / Int128(total.before.orders)
     }
-    var fromOrderSize: Int128 { total.difference - fromOrders }
+    package var fromOrderSize: Int128 { total.difference - fromOrders }
 
     /// Returns nil if the earlier period has no revenue to compare with, or if `scan` fails. It counts the customers
     /// into empty breakdowns.

@@ -1,7 +1,7 @@
 // Divides the customers of two periods by when they ordered. The split of a change and the list behind each of its rows
 // both use this. The parts say nothing about tiers, because a loyal customer may well skip a period.
 
-enum SplitPart: String, CaseIterable, Sendable {
+package enum SplitPart: String, CaseIterable, Sendable {
     /// Their first order was in the later period.
     case new
     /// They had ordered before, though not in the earlier period.

@@ -133,7 +133,7 @@ extension HistoryStore.Crossing {
 
 extension ZoneTable {
     /// Returns the last millisecond before `days` and the last millisecond within `days`.
-    func bounds(of days: DayRange) -> (after: Int64, until: Int64) {
+    package func bounds(of days: DayRange) -> (after: Int64, until: Int64) {
         (end(of: days.lowerBound - 1), end(of: days.upperBound))
     }
 }

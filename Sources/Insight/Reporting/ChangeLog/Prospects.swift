@@ -16,7 +16,7 @@ extension Ruleset {
 
 extension LadderSource.Rung {
     /// Whether the rung's name or rule says that it is not meant for buyers.
-    var isForProspects: Bool {
+    package var isForProspects: Bool {
         let rule = (rule ?? "").filter { !$0.isWhitespace }
         return name.hasPrefix("prospect")
             || !rule.contains("|") && rule.split(separator: "&").contains("orders_total==0")
@@ -72,7 +72,7 @@ extension HistoryQueries {
 }
 
 extension CustomerAggregates {
-    var prospects: Int { customers - ordered }
+    package var prospects: Int { customers - ordered }
 
     /// Returns the number of customers whom a ladder counts.
     func counted(on ladder: Int) -> Int { ladders[ladder].reduce(0) { $0 + $1.customers } }

@@ -120,7 +120,7 @@ package struct MovementQuery: Hashable, Sendable {
 }
 
 /// The request parameters that select the customers behind a number in a report.
-typealias Link = [(name: String, value: String)]
+package typealias Link = [(name: String, value: String)]
 
 extension JSONWriter {
     /// Writes a link as the `moved` member.

@@ -3,8 +3,8 @@ import History
 import Model
 
 package struct ReconstructedPast {
-    let isRunning: Bool
-    let stored: Reconstruction?
+    package let isRunning: Bool
+    package let stored: Reconstruction?
 
     package init(isRunning: Bool, stored: Reconstruction?) {
         (self.isRunning, self.stored) = (isRunning, stored)

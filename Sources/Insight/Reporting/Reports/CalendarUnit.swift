@@ -22,13 +22,13 @@ package enum CalendarUnit: String, CaseIterable, Sendable {
         return (date.year * 12 + date.month - 1) / months
     }
 
-    func days(of number: Int64) -> DayRange {
+    package func days(of number: Int64) -> DayRange {
         func firstDay(_ month: Int64) -> Int64 { CivilTime.day(year: month / 12, month: month % 12 + 1, day: 1) }
         return firstDay(number * months)...firstDay((number + 1) * months) - 1
     }
 
     /// Returns a name such as 2011-11, 2011-Q4 or 2011.
-    func name(of number: Int64) -> String {
+    package func name(of number: Int64) -> String {
         let date = dayText(days(of: number).lowerBound)
         switch self {
         case .month: return String(date.prefix(7))
@@ -74,7 +74,7 @@ extension DayRange {
     /// The range as a request parameter, such as 2026-01-01..2026-01-31.
     var text: String { "\(dayText(lowerBound))..\(dayText(upperBound))" }
 
-    var length: Int64 { upperBound - lowerBound + 1 }
+    package var length: Int64 { upperBound - lowerBound + 1 }
 
     func earlier(by days: Int64) -> DayRange { lowerBound - days...upperBound - days }
 

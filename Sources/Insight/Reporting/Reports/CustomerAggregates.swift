@@ -6,9 +6,9 @@ import Rules
 
 package struct CustomerAggregates: Sendable {
     /// The totals for the customers on one rung.
-    struct Rung: Sendable {
+    package struct Rung: Sendable {
         /// The customers whom the ladder counts, and the prospects whom it leaves out.
-        var customers = 0
+        package var customers = 0
         var prospects = 0
         /// The customers' total spend in the last 365 days, in minor units.
         var yearlySpend: Int128 = 0
@@ -36,13 +36,13 @@ package struct CustomerAggregates: Sendable {
     package var ordersKnownUntil: Int64?
     /// In a shop that lives on files, the time of day of the latest order on each recent day, in milliseconds.
     var latestOrderByDay: [Int64: Int64] = [:]
-    var ladders: [[Rung]]
+    package var ladders: [[Rung]]
     /// The number of open warnings of each kind.
     var warnings: [Int]
     /// How many of those warnings belong to lost customers.
     var warningsOfLost: [Int]
     var customers = 0
-    var visitors = 0
+    package var visitors = 0
     package var ordered = 0
     var orderedAgain = 0
     /// The number of customers who need one more order to reach the top rung.
@@ -130,7 +130,7 @@ package struct CustomerAggregates: Sendable {
     func position(of rung: Int, on ladder: Int) -> Int { ladders[..<ladder].reduce(rung) { $0 + $1.count } }
 
     /// Returns the number of customers on each rung of a ladder, by rung name.
-    func counts(_ ladder: Int) -> [String: Int64] {
+    package func counts(_ ladder: Int) -> [String: Int64] {
         let rungs = rules.ladders[ladder].source.rungs
         return Dictionary(uniqueKeysWithValues: zip(rungs, ladders[ladder]).map { ($0.name, Int64($1.customers)) })
     }

@@ -79,7 +79,7 @@ package struct DailyAggregates {
     package func isRestated(_ ladder: Int) -> Bool { source(ladder).restatement != nil }
 
     /// The calendar of the recorded changes.
-    var calendar: ChangeCalendar {
+    package var calendar: ChangeCalendar {
         get throws(DatabaseFailure) { try ChangeCalendar(aggregates.rules.zone, recordedSource.log?.store) }
     }
 
@@ -103,7 +103,7 @@ package struct DailyAggregates {
     }
 
     /// Returns the revenue in minor units.
-    func revenue(_ days: DayRange) -> Int128? {
+    package func revenue(_ days: DayRange) -> Int128? {
         hasRevenue(days) ? days.reduce(0) { $0 + Int128(revenue[$1] ?? 0) } : nil
     }
 
@@ -129,7 +129,7 @@ package struct DailyAggregates {
     package mutating func use(_ buyers: RangeBuyers?) { aggregates.days.rangeBuyers = buyers }
 
     /// Returns the share of buyers who ordered at least twice.
-    func repeatRate(_ days: DayRange, _ kind: Period.Kind) throws(DatabaseFailure) -> Double? {
+    package func repeatRate(_ days: DayRange, _ kind: Period.Kind) throws(DatabaseFailure) -> Double? {
         guard hasRevenue(days) else { return nil }
         var buyers = aggregates.days.buyers(days, kind)
         if buyers == nil, let all = try stored(HistoryQueries.buyersKey(days.length), days.upperBound),
@@ -156,7 +156,7 @@ package struct DailyAggregates {
 
     /// Returns the day on which customers are counted for a period: today for the current period, and otherwise the
     /// period's last day.
-    func countingDay(_ days: DayRange) -> Int64 {
+    package func countingDay(_ days: DayRange) -> Int64 {
         days.upperBound == aggregates.lastWholeDay ? aggregates.today : days.upperBound
     }
 
@@ -171,7 +171,7 @@ package struct DailyAggregates {
 
     /// Returns how many customers made each net move on a ladder, or nil if the stored changes do not cover all of
     /// `days`.
-    func moves(on index: Int, in days: DayRange) throws(DatabaseFailure) -> [HistoryStore.Move: Int]? {
+    package func moves(on index: Int, in days: DayRange) throws(DatabaseFailure) -> [HistoryStore.Move: Int]? {
         guard let log = try changeLog(on: index, in: days) else { return nil }
         let ladder = aggregates.rules.ladders[index].source.name
         let (after, until) = try sourceCalendar(index).bounds(of: days)
@@ -179,7 +179,7 @@ package struct DailyAggregates {
     }
 
     /// Returns true if a window of this many days that ends on `day` begins before the shop's first order.
-    func isFilling(window: Int64, on day: Int64) -> Bool { day - window + 1 < aggregates.days.opening }
+    package func isFilling(window: Int64, on day: Int64) -> Bool { day - window + 1 < aggregates.days.opening }
 
     /// Returns true if a comparison with a day's rung counts would mostly measure how much data there is. Either a window
     /// of the ladder was still filling, or the day was reconstructed from far fewer days of orders than today's counts.
@@ -196,7 +196,7 @@ package struct DailyAggregates {
 
     /// Returns whether some customer was already lost when `days` began. Before that, the history may be too short for
     /// anyone to count as lost, so the churn rate of these days is no basis for a comparison.
-    func hasLostCustomers(before days: DayRange) throws(DatabaseFailure) -> Bool {
+    package func hasLostCustomers(before days: DayRange) throws(DatabaseFailure) -> Bool {
         guard let lost = LostRungs(aggregates.rules) else { return false }
         let counts = try rungCounts(on: lost.index, days.lowerBound - 1) ?? [:]
         return lost.names.contains { counts[$0] ?? 0 > 0 }
@@ -204,7 +204,7 @@ package struct DailyAggregates {
 
     /// Returns each period's churn rate: the share of customers who became lost during the period, out of those who
     /// were not lost at its start. A period that begins or ends within a file gets its share of the whole files' rate.
-    func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
+    package func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
         guard let lost = LostRungs(aggregates.rules) else { return [:] }
         let wholeFiles = periods.map(try sourceCalendar(lost.index).wholeFiles)
         let rates = try churnRates(ofWholeFiles: wholeFiles.filter(source(lost.index).covers), lost)

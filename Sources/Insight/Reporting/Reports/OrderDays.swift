@@ -8,10 +8,10 @@ package struct OrderDays: Sendable {
     package struct Totals: Sendable, Equatable {
         /// The revenue after refunds, in minor units.
         package var revenue: Int128 = 0
-        var orders = 0
+        package var orders = 0
 
         /// The revenue per order, rounded to minor units.
-        var averageOrder: Int128? { orders == 0 ? nil : (revenue + Int128(orders / 2)) / Int128(orders) }
+        package var averageOrder: Int128? { orders == 0 ? nil : (revenue + Int128(orders / 2)) / Int128(orders) }
 
         mutating func add(_ other: Totals) {
             revenue += other.revenue
@@ -20,8 +20,8 @@ package struct OrderDays: Sendable {
     }
 
     /// Customer counts: `all` have at least one order, and `repeating` have at least two.
-    struct Buyers: Sendable, Equatable {
-        var all: Int64 = 0
+    package struct Buyers: Sendable, Equatable {
+        package var all: Int64 = 0
         var repeating: Int64 = 0
 
         mutating func add(_ other: Buyers) {
@@ -197,7 +197,7 @@ package struct OrderDays: Sendable {
     var first: Int64 { min(max(start, opening, newestRolledUp + 1), today + 1) }
 
     /// Returns true if every individual order in `days` is known.
-    func covers(_ days: DayRange) -> Bool {
+    package func covers(_ days: DayRange) -> Bool {
         if days == openingPeriod { return days.lowerBound >= max(start, newestRolledUp + 1) }
         return days.lowerBound >= first && days.upperBound <= today
     }
@@ -219,11 +219,11 @@ package struct OrderDays: Sendable {
     }
 
     /// Returns the revenue from customers in the month of their first order.
-    func newRevenue(_ days: DayRange) -> Int128? { covers(days) ? newRevenue[indices(days)].reduce(0, +) : nil }
+    package func newRevenue(_ days: DayRange) -> Int128? { covers(days) ? newRevenue[indices(days)].reduce(0, +) : nil }
 
     /// Returns the buyer counts for `days`. The range must have one of `Period.lengths`, lie within one calendar
     /// period, or be counted in `rangeBuyers`.
-    func buyers(_ days: DayRange, _ kind: Period.Kind) -> Buyers? {
+    package func buyers(_ days: DayRange, _ kind: Period.Kind) -> Buyers? {
         guard covers(days) else { return nil }
         let elements: ArraySlice<Buyers>
         switch kind {
@@ -243,13 +243,13 @@ package struct OrderDays: Sendable {
     }
 
     /// Returns the number of customers whose first order falls within `days`. The range must not extend past today.
-    func newCustomers(_ days: DayRange) -> Int {
+    package func newCustomers(_ days: DayRange) -> Int {
         days.reduce(0) { $0 + (today - $1 < OrderDays.maxDays ? firstOrders[Int(today - $1)] : 0) }
     }
 
     /// Returns how many customers in a cohort ordered in `days`. `cohort` is the month number of their first order, and
     /// `days` must start on the first day of a later month.
-    func returningCustomers(of cohort: Int64, in days: DayRange) -> Int? {
+    package func returningCustomers(of cohort: Int64, in days: DayRange) -> Int? {
         let cohortAge = Int(months[dayCount - 1] - cohort)
         guard covers(days), cohortAge <= OrderDays.cohorts else { return nil }
         return days.reduce(0) { $0 + returns[cohortAge * OrderDays.cohortDays + Int(today - $1)] }

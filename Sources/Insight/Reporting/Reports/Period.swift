@@ -1,7 +1,7 @@
 // A view's reporting period, and the earlier periods that it is compared with. A period consists of whole days.
 
 package struct Period: Sendable {
-    enum Kind: Sendable {
+    package enum Kind: Sendable {
         /// A fixed number of days.
         case days
         case calendar(CalendarUnit)
@@ -24,7 +24,7 @@ package struct Period: Sendable {
     static let lengths: [Int64] = [7, 30, 90]
     private static let seriesLength: Int64 = 12
 
-    let kind: Kind
+    package let kind: Kind
     package let days: DayRange
     /// Whether the period ends with the last whole day.
     let isCurrent: Bool
@@ -39,6 +39,25 @@ package struct Period: Sendable {
         kind = .calendar(unit)
         days = whole.lowerBound...min(whole.upperBound, lastWholeDay)
         isCurrent = days.upperBound == lastWholeDay
+    }
+
+    /// Parses the `month` parameter. The default is the last full month, or the shop's first month if no month has
+    /// ended yet.
+    package init(month text: String?, firstDay: Int64, lastWholeDay: Int64) throws(Problem) {
+        let unit = CalendarUnit.month
+        let (first, last) = (unit.number(of: min(firstDay, lastWholeDay)), unit.number(of: lastWholeDay))
+        var number = max(first, unit.number(of: lastWholeDay + 1) - 1)
+        if let text, !text.isEmpty {
+            guard let parsed = CalendarUnit.parse(text), parsed.unit == unit else {
+                throw .invalidParameter("month", text, "expected a month such as \(unit.name(of: number))")
+            }
+            guard (first...last).contains(parsed.number) else {
+                throw .invalidParameter(
+                    "month", text, "the data runs from \(unit.name(of: first)) to \(unit.name(of: last))")
+            }
+            number = parsed.number
+        }
+        self.init(unit, number: number, lastWholeDay: lastWholeDay)
     }
 
     /// A range that is exactly a month, quarter or year becomes that period, so that it has only one comparison.
@@ -87,7 +106,7 @@ package struct Period: Sendable {
     package var isRange: Bool { if case .range = kind { true } else { false } }
 
     /// False for a calendar period that has not ended yet.
-    var isComplete: Bool {
+    package var isComplete: Bool {
         guard case .calendar(let unit) = kind else { return true }
         return days == unit.days(of: unit.number(of: days.lowerBound))
     }
@@ -109,7 +128,7 @@ package struct Period: Sendable {
     }
 
     /// The days behind each value of a KPI's series, oldest first. The last element is this period.
-    var series: [DayRange] {
+    package var series: [DayRange] {
         let length: Int64 = isRange ? 1 : Period.seriesLength
         return (0..<length).reversed().map { count in
             switch kind {

@@ -7,10 +7,10 @@ package struct PeriodPair: Sendable, Hashable {
 
     package init(_ days: DayRange, earlier: DayRange) { (self.days, self.earlier) = (days, earlier) }
 
-    var differsInLength: Bool { days.length != earlier.length }
+    package var differsInLength: Bool { days.length != earlier.length }
 
     /// Both periods cut to the shorter one's length, for figures that do not grow in proportion, such as the buyers.
-    var commonDays: PeriodPair {
+    package var commonDays: PeriodPair {
         let length = min(days.length, earlier.length)
         func start(of days: DayRange) -> DayRange { days.lowerBound...days.lowerBound + length - 1 }
         return PeriodPair(start(of: days), earlier: start(of: earlier))
@@ -28,7 +28,7 @@ package struct PeriodPair: Sendable, Hashable {
     ///
     /// Returns nil if the lengths decide what the change is. Subscriptions bring the same sum in February as in January,
     /// which is 11 % more per day, and the sums do not tell such a shop from one that has grown.
-    func likeForLike(_ values: [DayRange: Double], isSum: Bool) -> (now: Double, before: Double)? {
+    package func likeForLike(_ values: [DayRange: Double], isSum: Bool) -> (now: Double, before: Double)? {
         let pair = isSum ? self : commonDays
         guard let now = values[pair.days], let before = values[pair.earlier] else { return nil }
         let (plain, perDay) = (now - before, now - pair.scaled(before))

@@ -24,7 +24,7 @@ extension CustomerAggregates {
     /// Returns `link` with the report's filter added, if there is one.
     func narrowed(_ link: Link) -> Link { filter.map { link + [("where", $0.condition)] } ?? link }
 
-    var selectsOnBehaviour: Bool { filter.map { rules.selectsOnBehaviour($0.condition) } == true }
+    package var selectsOnBehaviour: Bool { filter.map { rules.selectsOnBehaviour($0.condition) } == true }
 
     /// Writes the `filter` member, unless the aggregates cover all customers.
     package func writeFilter(omitting omissions: [ReportFilter.Omission], to json: JSONWriter) {

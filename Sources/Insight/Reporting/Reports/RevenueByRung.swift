@@ -6,9 +6,9 @@ import Model
 import Rules
 
 package struct RevenueByRung: Sendable {
-    struct Row: Sendable {
-        var customers = 0
-        var totals = OrderDays.Totals()
+    package struct Row: Sendable {
+        package var customers = 0
+        package var totals = OrderDays.Totals()
 
         mutating func add(_ other: Row) {
             customers += other.customers
@@ -58,7 +58,7 @@ package struct RevenueByRung: Sendable {
 
     /// Returns the rows that have customers: the ladder's rungs from best to worst, any rungs that it has lost since,
     /// and then the new customers.
-    func ranked(by ladder: LadderSource) -> [(rung: String?, row: Row)] {
+    package func ranked(by ladder: LadderSource) -> [(rung: String?, row: Row)] {
         let current = ladder.ranking.map { ladder.rungs[$0].name }
         let removed = rows.keys.compactMap(\.self).filter { !current.contains($0) }.sorted()
         let names: [String?] = current + removed

@@ -152,11 +152,11 @@ package struct TiersReport {
 }
 
 extension [HistoryStore.Move: Int] {
-    func arrivals(at rung: String) -> Int { filter { $0.key.to == rung }.values.reduce(0, +) }
+    package func arrivals(at rung: String) -> Int { filter { $0.key.to == rung }.values.reduce(0, +) }
 
-    func departures(from rung: String) -> Int { filter { $0.key.from == rung }.values.reduce(0, +) }
+    package func departures(from rung: String) -> Int { filter { $0.key.from == rung }.values.reduce(0, +) }
 
-    var largestFirst: [Element] {
+    package var largestFirst: [Element] {
         filter { !$0.key.isRemoval }.sorted {
             ($1.value, $0.key.to, $0.key.from ?? "") < ($0.value, $1.key.to, $1.key.from ?? "")
         }

@@ -26,15 +26,15 @@ struct LostRungs {
 }
 
 /// The highest-ranked rung of the first ladder.
-struct TopRung {
-    let ladder: String
+package struct TopRung {
+    package let ladder: String
     /// The rung's index in evaluation order.
     let index: Int
-    let name: String
+    package let name: String
     let rule: String?
 
     /// Returns nil if there is no ladder.
-    init?(_ rules: Ruleset) {
+    package init?(_ rules: Ruleset) {
         guard let source = rules.ladders.first?.source, let index = source.ranking.first else { return nil }
         (ladder, self.index, name, rule) = (source.name, index, source.rungs[index].name, source.rungs[index].rule)
     }

@@ -1,6 +1,7 @@
 // The values in the monthly report (docs/report.md). They come from the same aggregates that the dashboard uses. A
 // ladder is a customer segmentation, and a rung is one of its segments.
 import History
+import Reporting
 import Rules
 
 package struct MonthlyReport {
@@ -118,26 +119,5 @@ package struct MonthlyReport {
             counts: atEnd ?? aggregates.counts(index),
             countsAtStart: isComparable ? try daily.rungCounts(on: index, start) : nil,
             moves: try daily.moves(on: index, in: period.days), isRestated: atEnd != nil && daily.isRestated(index))
-    }
-}
-
-extension Period {
-    /// Parses the `month` parameter. The default is the last full month, or the shop's first month if no month has
-    /// ended yet.
-    package init(month text: String?, firstDay: Int64, lastWholeDay: Int64) throws(Problem) {
-        let unit = CalendarUnit.month
-        let (first, last) = (unit.number(of: min(firstDay, lastWholeDay)), unit.number(of: lastWholeDay))
-        var number = max(first, unit.number(of: lastWholeDay + 1) - 1)
-        if let text, !text.isEmpty {
-            guard let parsed = CalendarUnit.parse(text), parsed.unit == unit else {
-                throw .invalidParameter("month", text, "expected a month such as \(unit.name(of: number))")
-            }
-            guard (first...last).contains(parsed.number) else {
-                throw .invalidParameter(
-                    "month", text, "the data runs from \(unit.name(of: first)) to \(unit.name(of: last))")
-            }
-            number = parsed.number
-        }
-        self.init(unit, number: number, lastWholeDay: lastWholeDay)
     }
 }

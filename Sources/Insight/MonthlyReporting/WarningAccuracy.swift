@@ -3,6 +3,7 @@
 import Analysis
 import Intake
 import Model
+import Reporting
 
 package struct WarningAccuracy {
     struct Warning {

@@ -2,6 +2,7 @@
 // one of its segments. A fit consists of the churn model and the statistics learnt from the shop's orders.
 import History
 import Model
+import Reporting
 import Rules
 
 package enum RuleFinding: Equatable {

@@ -3,6 +3,7 @@
 import Assets
 import Intake
 import Model
+import Reporting
 import Rules
 
 package struct ReportWording {

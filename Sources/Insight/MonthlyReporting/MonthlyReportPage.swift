@@ -1,6 +1,7 @@
 // Renders the monthly report as a single self-contained HTML page with no scripts.
 import History
 import Model
+import Reporting
 import Rules
 
 package struct MonthlyReportPage {

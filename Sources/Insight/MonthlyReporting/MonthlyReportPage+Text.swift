@@ -1,6 +1,7 @@
 // The sentences of the monthly report: its summary, its advice on rules and its definitions.
 import History
 import Model
+import Reporting
 
 extension MonthlyReportPage {
     // MARK: Summary

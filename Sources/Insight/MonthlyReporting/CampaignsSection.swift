@@ -2,6 +2,7 @@
 // single month of a campaign has no valid confidence interval of its own.
 import Analysis
 import Model
+import Reporting
 
 package struct CampaignsSection {
     private let results: [CampaignResult]

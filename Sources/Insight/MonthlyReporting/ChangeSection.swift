@@ -1,5 +1,6 @@
 // The monthly report's opening sentence and its section on the change in revenue, in the words of the overview.
 import Model
+import Reporting
 
 struct ChangeSection {
     private let change: RevenueChange
