@@ -155,6 +155,28 @@ extension TestShop {
     }
     #endif
 
+    @Test func otherScoreCutsAreABreakForALadderThatReadsScores() throws {
+        var strict = ScoreSettings()
+        strict.frequency.cuts = [2, 4, 8, 16]
+        for (rule, count) in [("f_score >= 4", 2), ("recency < 5", 1)] {
+            let fingerprints = try [ScoreSettings(), strict].map { scores -> Int64 in
+                try Ruleset(
+                    ladders: TieredShop.rules(high: rule).ladders, warnings: [], zone: .utc, currencyExponent: 2,
+                    halfLives: [7 * day, 28 * day], scores: scores
+                ).fingerprint(of: 0)
+            }
+            #expect(Set(fingerprints).count == count)
+        }
+    }
+
+    @Test func aSecondJumpKeepsTheFirstBreak() throws {
+        let store = try HistoryStore(Database.inMemory, .init(days: 400, bytes: 1 << 30))
+        for end in [Int64(10), 20, 30] {
+            try store.fillInRungCounts("tier", backTo: 0, from: end, ["high": 10 * end]) { ($0 + 1) * day - 1 }
+        }
+        #expect(try store.dailyValues(HistoryStore.breaksKey, from: 0, to: 30).keys.sorted() == [20, 30])
+    }
+
     @Test func theFirstFitAndANewHorizonAreBreaksButARefitIsNot() throws {
         func fingerprints(_ rule: String) throws -> [Int64] {
             var (refit, longer) = (TestShop.fit, TestShop.fit)

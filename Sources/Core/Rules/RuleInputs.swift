@@ -3,6 +3,9 @@
 
 package struct RuleInputs: Sendable, Equatable {
     package private(set) var readsClicks = false
+    /// True if clicks decide about buyers too. Beside `orders_total`, `idle` is taken to be meant for prospects.
+    package private(set) var readsBuyersClicks = false
+    package private(set) var readsScores = false
     private var readsOrders = false
     /// True if the rules read clicks and nothing about orders, so that they apply to people who have never bought.
     package var readsOnlyClicks: Bool { readsClicks && !readsOrders }
@@ -28,6 +31,11 @@ package struct RuleInputs: Sendable, Equatable {
             }
             if reads.orderedSince { readsOrders = true }
             if reads.actions { readsClicks = true }
+            let clicks = rule.nodes.filter { $0.kind == .feature && $0.dependsOnClicks }.map(\.feature)
+            if reads.actions || clicks.contains(where: { $0 != .idle || !features.contains(.ordersTotal) }) {
+                readsBuyersClicks = true
+            }
+            if reads.scores { readsScores = true }
             if reads.portrait { readsPortraits = true }
             if reads.mayUseFit { readsFit = true }
             for (index, window) in rules.windows.enumerated() where rule.windows & 1 << UInt32(index) != 0 {
@@ -36,6 +44,8 @@ package struct RuleInputs: Sendable, Equatable {
             for ladder in rules.ladders.indices where reads.ladders & 1 << ladder != 0 {
                 let other = rules.inputs(of: rules.ladders[ladder])
                 (readsClicks, readsFit) = (readsClicks || other.readsClicks, readsFit || other.readsFit)
+                if other.readsBuyersClicks { readsBuyersClicks = true }
+                if other.readsScores { readsScores = true }
                 if other.readsOrders { readsOrders = true }
                 if other.readsPortraits { readsPortraits = true }
                 lookbackDays = max(lookbackDays, other.lookbackDays)

@@ -6,6 +6,8 @@ import Synchronization
 extension HistoryStore {
     /// The number of customers on each rung, keyed by rung name.
     package typealias Counts = [String: Int64]
+    /// The series of the days on which the counts changed without events, as after an import.
+    package static let breaksKey = "breaks"
 
     /// Fills in the rung counts of each missing day from `first` up to the day before `today`. It starts from `counts`,
     /// the counts at the start of `today`.
@@ -16,7 +18,10 @@ extension HistoryStore {
         let stored = try rungCounts(on: ladder, Array(first..<today))
         let (filled, hasJumped) = try missingRungCounts(
             on: ladder, in: first..<today, from: counts, known: stored, endOf: endOf)
-        if hasJumped { try setMetadataValue("jump", today) }
+        if hasJumped {
+            try setMetadataValue("jump", today)
+            try setDailyValues(HistoryStore.breaksKey, [today: 1])
+        }
         try transaction { state throws(DatabaseFailure) in
             for (day, counts) in filled {
                 for (rung, count) in counts {

@@ -20,7 +20,12 @@ extension Ruleset {
             lines.append("\(source.name) \(source.grace) \(source.margin) \(source.hold)")
             for rung in source.rungs { lines.append("\(rung.name) \(rung.rule ?? "")") }
         }
-        if readsFit(ladder), let fit { lines.append("\(fit.model?.horizon ?? 0)") }
+        let read = inputs(of: ladders[ladder])
+        if read.readsScores {
+            for score in scores.dimensions { lines.append("\(scores.window) \(score.cuts ?? []) \(score.weight)") }
+        }
+        if read.readsBuyersClicks { lines.append("\(constants.halfLife0) \(constants.halfLife1)") }
+        if read.readsFit, let fit { lines.append("\(fit.model?.horizon ?? 0)") }
         return Int64(truncatingIfNeeded: Digest(of: Array(lines.joined(separator: "\n").utf8)).high)
     }
 
@@ -48,7 +53,7 @@ package struct Breaks {
     private let decisionDay: Int64
 
     /// A ladder's own series have its name after these. A fingerprint is stored under day 0.
-    private static let (breaksKey, rulesKey) = ("breaks", "rules")
+    private static let (breaksKey, rulesKey) = (HistoryStore.breaksKey, "rules")
 
     package init(_ store: HistoryStore, _ aggregates: CustomerAggregates, _ shards: AllShards) throws(Problem) {
         rules = try shards.activeRules().rules
@@ -79,6 +84,7 @@ package struct Breaks {
         for name in [Breaks.breaksKey, key(Breaks.breaksKey, ladder)] {
             days.append(contentsOf: try store.dailyValues(name, from: .min, to: .max).keys)
         }
+        // A store of 0.5.0 has its last jump outside the series.
         if let jump = try store.lastJumpDay() { days.append(jump) }
         // Reconstructed days have no grace periods or margins.
         if settlingDays > 0, let past = try store.reconstruction() { days.append(past.lastDay + 1) }

@@ -78,6 +78,10 @@ package final class Reconstructor: Sendable {
         }
         let stored: Reconstruction?
         do throws(DatabaseFailure) { stored = try history.store.reconstruction() } catch { throw .history(error) }
+        // The import may have run while the cockpit was stopped. A count of zero only marks the past as outdated.
+        if let stored, stored.orders > 0 {
+            state.withLock { if $0.counted == nil { $0.counted = (stored.lastDay, stored.orders) } }
+        }
         let sampled = try countOrders(until: work.days.upperBound, among: Reconstructor.sampleSize)
         let pause = max(Reconstructor.minPause, 100 * (TrustedClock.monotonic() - startedAt))
         let previous = state.withLock { $0 }
