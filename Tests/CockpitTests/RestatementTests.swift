@@ -72,6 +72,10 @@ private final class TieredShop {
         }
     }
 
+    func click() {
+        #expect(engines[0].send(.click, "p0", at: TestShop.now, amount: nil) == .accepted)
+    }
+
     func edit(_ edited: Version) throws -> TestShop {
         version = edited
         for engine in engines {
@@ -152,6 +156,36 @@ extension TestShop {
             let source = try cockpit.comparable(daily, on: days, since: days.lowerBound - 1).source(0)
             #expect(source.restatement == nil && source.covers(days) == isCovered, "\(age)")
         }
+    }
+
+    @Test func aLadderIsNotRestatedWithoutTheClicksThatDecideIt() throws {
+        let shop = try TieredShop(isImported: true)
+        func isRestated(_ rule: String) throws -> Bool? {
+            try shop.edit(TieredShop.rules(high: rule)).json("/v1/tiers")["restated"] as? Bool
+        }
+        #expect(try isRestated("activity(7d) >= 5 || spend(365d) >= 1000") == true)
+        shop.click()
+        #expect(try isRestated("activity(7d) >= 5 || spend(365d) >= 1000") == false)
+        #expect(try isRestated("idle < 3d || spend(365d) >= 1000") == false)
+        #expect(try isRestated("orders_total == 0 && idle < 3d || spend(365d) >= 1000") == true)
+    }
+
+    @Test(arguments: [false, true]) func theOldRecordOutlivesAnEditThatKeepsTheRungs(hasKey: Bool) throws {
+        let edited = TieredShop.rules(high: "spend(365d) >= 1500", hasKey: hasKey)
+        let shop = try TieredShop(isImported: false)
+        let cockpit = try shop.edit(edited).cockpit
+        let daily = try DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history)
+        let (recent, old): (DayRange, DayRange) = ((today - 120)...(today - 91), (today - 485)...(today - 456))
+        #expect(try cockpit.comparable(daily, on: recent, since: today - 486, waits: true).isRestated(0) == hasKey)
+        #expect(try cockpit.comparable(daily, on: old, since: today - 486).source(0).covers(old) == !hasKey)
+    }
+
+    @Test func alertsReadOnlyTheSettledRecord() throws {
+        let cockpit = try TieredShop(isImported: false).edit(TieredShop.rules(high: "spend(365d) >= 3000")).cockpit
+        let record = try cockpit.settledRecord(DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history))
+        #expect(!record.isRestated(0) && record.source(0).days.lowerBound == today + 30)
+        let measured = try Alerts(record).readings.map(\.alert.id)
+        #expect(!measured.contains("left_best") && !measured.contains("churn"))
     }
     #endif
 

@@ -63,7 +63,7 @@ extension Cockpit {
         let daily = try dailyAggregates(request)
         let period = try period(request, daily)
         let first = period.days(comparedBy: comparison).lowerBound - 1
-        let sourced = try withAlertSources(comparable(daily, on: period.days, since: first))
+        let sourced = try comparable(daily, on: period.days, since: first)
         var shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: period.days(comparedBy: comparison))
         if period.isRange { shown.use(try rangeBuyers(periods, daily.aggregates)) }
@@ -73,8 +73,8 @@ extension Cockpit {
             change?.names = displayNames(of: ids, daily.aggregates.rules, for: principal) ?? [:]
         }
         var overview = Overview(
-            daily: shown, period: period, comparison: comparison, heldBackRefit: options.heldBackRefit(),
-            sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
+            daily: shown, record: try settledRecord(daily), period: period, comparison: comparison,
+            heldBackRefit: options.heldBackRefit(), sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
             change: change)
         overview.guests = guests
         let past = try reconstructedPast(Array(shown.sources.values))

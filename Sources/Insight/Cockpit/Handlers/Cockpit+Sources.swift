@@ -26,28 +26,37 @@ extension Cockpit {
         let hasOrders = period.lowerBound > oldestDay && aggregates.days.opening <= aggregates.today
         var restated: RungSource?
         for ladder in aggregates.rules.ladders.indices {
-            let canRestate = hasOrders && breaks.rules.basis(of: ladder) == .buyers
-            var recorded = daily.recordedSource
-            recorded.days = try readHistory { () throws(DatabaseFailure) in
-                try breaks.settledDays(on: ladder, around: canRestate ? Int64.max : period.upperBound)
+            func settledDays(around day: Int64) throws(Problem) -> Range<Int64> {
+                try readHistory { () throws(DatabaseFailure) in
+                    let keepsRungs = try breaks.keepsRungs(on: ladder, since: day, aggregates)
+                    return try breaks.settledDays(on: ladder, around: keepsRungs ? day : Int64.max)
+                }
             }
-            if canRestate, first < recorded.days.lowerBound {
-                if restated == nil { restated = try restatedSource(of: aggregates, breaks.rules, waits: waits) }
-                result.sources[ladder] = restated
-            } else {
-                result.sources[ladder] = recorded
+            var source = daily.recordedSource
+            source.days = try settledDays(around: .max)
+            if first < source.days.lowerBound {
+                source.days = try settledDays(around: daily.countingDay(period))
+                // The restatement does not reach `first`, but a stretch of the record that has ended does.
+                let needsRecord =
+                    first < oldestDay && source.days.contains(first) && !source.days.contains(aggregates.today)
+                if hasOrders, !needsRecord, followsFromOrders(ladder, breaks.rules) {
+                    if restated == nil { restated = try restatedSource(of: aggregates, breaks.rules, waits: waits) }
+                    source = restated ?? source
+                }
             }
+            result.sources[ladder] = source
         }
         return result
     }
 
-    /// Adds the sources of the alerts, which are about today whichever period is shown.
-    func withAlertSources(_ daily: DailyAggregates) throws(Problem) -> DailyAggregates {
-        guard daily.history != nil else { return daily }
-        let (today, first) = (daily.aggregates.today, daily.aggregates.lastWholeDay - Alerts.lookbackDays)
-        var result = daily
-        result.alertSources = try comparable(daily, on: today...today, since: first).sources
-        return result
+    /// Returns the record since each ladder settled from its last break. Alerts read it, because they mean real moves.
+    func settledRecord(_ daily: DailyAggregates) throws(Problem) -> DailyAggregates {
+        try comparable(daily, on: daily.aggregates.today...daily.aggregates.today, since: .max)
+    }
+
+    private func followsFromOrders(_ ladder: Int, _ rules: Ruleset) -> Bool {
+        rules.basis(of: ladder) == .buyers
+            && !(rules.inputs(of: rules.ladders[ladder]).readsBuyersClicks && hasClicks())
     }
 
     private func restatedSource(

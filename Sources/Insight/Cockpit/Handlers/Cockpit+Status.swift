@@ -12,14 +12,18 @@ import Rules
 import Worker
 
 extension Cockpit {
-    /// Responds with the names that the running configuration declares, such as its ladders, their rungs and its
-    /// warnings. A ladder is a customer segmentation, and its rungs are the segments.
-    func names() throws(Problem) -> HTTPResponse {
-        let (version, _, rules) = try AllShards(shards).activeRules()
+    func hasClicks() -> Bool {
         let (haveClicks, _) = shards.map { shard in
             let reader = CustomerReader(shard.engine)
             return (0..<reader.customerCount).contains(where: reader.hasClicked)
         }
+        return haveClicks.contains(true)
+    }
+
+    /// Responds with the names that the running configuration declares, such as its ladders, their rungs and its
+    /// warnings. A ladder is a customer segmentation, and its rungs are the segments.
+    func names() throws(Problem) -> HTTPResponse {
+        let (version, _, rules) = try AllShards(shards).activeRules()
         return json { json in
             json.objects("ladders", version.ladders) { ladder in
                 json.string("name", ladder.name)
@@ -71,7 +75,7 @@ extension Cockpit {
             json.number("currency_digits", Int64(version.money.exponent))
             json.array("windows") { for days in rules.windows.sorted() { json.number(nil, Int64(days)) } }
             json.string("customer_link", options.customerLink)
-            json.bool("has_clicks", haveClicks.contains(true))
+            json.bool("has_clicks", hasClicks())
         }
     }
 

@@ -80,10 +80,8 @@ package struct Breaks {
     /// Returns the comparable days between the breaks before and after `day`. An open end is `.min` or `.max`.
     package func settledDays(on ladder: Int, around day: Int64) throws(DatabaseFailure) -> Range<Int64> {
         let settlingDays = rules.settlingDays(of: ladder)
-        var days = try unnotedDays(on: ladder)
-        for name in [Breaks.breaksKey, key(Breaks.breaksKey, ladder)] {
-            days.append(contentsOf: try store.dailyValues(name, from: .min, to: .max).keys)
-        }
+        var days = try editDays(on: ladder)
+        days.append(contentsOf: try store.dailyValues(Breaks.breaksKey, from: .min, to: .max).keys)
         // A store of 0.5.0 has its last jump outside the series.
         if let jump = try store.lastJumpDay() { days.append(jump) }
         // Reconstructed days have no grace periods or margins.
@@ -91,6 +89,25 @@ package struct Breaks {
         let end: Int64 = days.filter { $0 > day }.min() ?? .max
         guard let previous = days.filter({ $0 <= day }).max() else { return Int64.min..<end }
         return min(previous + settlingDays, end)..<end
+    }
+
+    /// Returns false if an edit after `day` has removed a rung that had customers, or if a rung that has customers now
+    /// had none before the edit. Read by today's names, the record of that day would be wrong.
+    package func keepsRungs(on ladder: Int, since day: Int64, _ aggregates: CustomerAggregates) throws(DatabaseFailure)
+        -> Bool
+    {
+        guard let edit = try editDays(on: ladder).filter({ $0 > day }).min() else { return true }
+        let (source, eve) = (rules.ladders[ladder].source, min(edit, aggregates.today) - 1)
+        guard let counts = try store.rungCounts(on: source.name, [eve])[eve] else { return true }
+        func occupied(_ counts: HistoryStore.Counts) -> Set<String> { Set(counts.filter { $0.value > 0 }.keys) }
+        let former = occupied(counts)
+        return former.isSubset(of: source.rungs.map(\.name))
+            && former.isSuperset(of: occupied(aggregates.counts(ladder)))
+    }
+
+    private func editDays(on ladder: Int) throws(DatabaseFailure) -> [Int64] {
+        let noted = try store.dailyValues(key(Breaks.breaksKey, ladder), from: .min, to: .max)
+        return try unnotedDays(on: ladder) + Array(noted.keys)
     }
 
     private func key(_ series: String, _ ladder: Int) -> String { "\(series) \(rules.ladders[ladder].source.name)" }

@@ -92,8 +92,6 @@ package struct Alerts {
     /// The past weeks that form the baseline, and how many of them must have data.
     static let (weeks, minWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
     private static let churnDays: Int64 = 30
-    /// How many days the alerts about rungs look back, including their baselines.
-    package static let lookbackDays: Int64 = churnDays + 7 * weeks.upperBound
     /// The maximum number of rungs or regions that the overview lists for one alert.
     private static let maxGroups = 3
 
@@ -108,10 +106,6 @@ package struct Alerts {
     }
 
     package init(_ daily: DailyAggregates) throws(DatabaseFailure) {
-        // Alerts are about today, whichever period is shown.
-        var daily = daily
-        daily.archivedLadders = []
-        daily.sources = daily.alertSources
         observed = try ObservedDays(daily)
         if let history = daily.history {
             try addDepartures(daily)

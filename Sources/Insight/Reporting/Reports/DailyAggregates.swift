@@ -23,8 +23,6 @@ package struct DailyAggregates {
     package var archivedLadders: Set<Int> = []
     /// The source of each ladder's past, by the ladder's index. The default is the whole record.
     package var sources: [Int: RungSource] = [:]
-    /// The same for the alerts, which do not depend on the period that is shown.
-    package var alertSources: [Int: RungSource] = [:]
 
     package init(_ aggregates: CustomerAggregates, _ history: HistoryQueries?) throws(DatabaseFailure) {
         (self.aggregates, self.history) = (aggregates, history)

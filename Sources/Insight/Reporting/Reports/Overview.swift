@@ -5,6 +5,8 @@ import Rules
 
 package struct Overview {
     let daily: DailyAggregates
+    /// What the alerts read. They are about today, whichever period is shown.
+    let record: DailyAggregates
     let period: Period
     let comparison: Period.Comparison
     /// The share of customers who would change rung if a newly fitted churn model that is being held back were applied,
@@ -16,10 +18,11 @@ package struct Overview {
     package var guests: GuestRevenue?
 
     package init(
-        daily: DailyAggregates, period: Period, comparison: Period.Comparison, heldBackRefit: Double? = nil,
+        daily: DailyAggregates, record: DailyAggregates, period: Period, comparison: Period.Comparison,
+        heldBackRefit: Double? = nil,
         sourceAlerts: [Alerts.Alert] = [], change: RevenueChange? = nil
     ) {
-        (self.daily, self.period, self.comparison) = (daily, period, comparison)
+        (self.daily, self.record, self.period, self.comparison) = (daily, record, period, comparison)
         (self.heldBackRefit, self.sourceAlerts, self.change) = (heldBackRefit, sourceAlerts, change)
     }
 
@@ -94,7 +97,7 @@ package struct Overview {
         }
         json.bool("former_basis", !daily.archivedLadders.isEmpty)
         aggregates.writeNonBuyers(to: json)
-        let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(daily).alerts
+        let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(record).alerts
         json.array("alerts") { for alert in sourceAlerts + alerts { alert.write(to: json) } }
     }
 
