@@ -187,6 +187,23 @@ extension TestShop {
         let measured = try Alerts(record).readings.map(\.alert.id)
         #expect(!measured.contains("left_best") && !measured.contains("churn"))
     }
+
+    @Test func aRestatedSecondLadderDoesNotRelabelTheFirst() throws {
+        let cockpit = try TieredShop(isImported: true).open().cockpit
+        let daily = try DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history)
+        let restated = try cockpit.comparable(daily, on: today...today, since: today - 30, waits: true).source(0)
+        #expect(try cockpit.reconstructedPast([restated]).stored?.lastDay == today)
+        #expect(try cockpit.reconstructedPast([daily.recordedSource, restated]).stored?.lastDay != today)
+    }
+
+    @Test func noDayIsPromisedWhileARestatementIsAwaited() throws {
+        let cockpit = try TieredShop(isImported: true).open().cockpit
+        var daily = try DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history)
+        daily.sources[0] = RungSource(log: nil)
+        let expected = ExpectedDays(
+            daily: daily, period: Period(length: 30, lastWholeDay: today - 1), comparison: .previous)
+        #expect(try expected.comparisonOfTopRung() == nil)
+    }
     #endif
 
     @Test func otherScoreCutsAreABreakForALadderThatReadsScores() throws {

@@ -107,7 +107,7 @@ package final class Cockpit: Sendable {
     let fitter: Fitter
     let profiles: ProfileLookup
     let reconstructor: Reconstructor
-    let restater: Restater
+    package let restater: Restater
     let backtester = Backtester()
     let reachReplays = ReachReplays()
     let aggregatesCache: CustomerAggregatesCache

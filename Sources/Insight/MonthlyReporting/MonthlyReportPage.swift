@@ -281,7 +281,8 @@ package struct MonthlyReportPage {
         let moves = words.pick("Largest moves: ", "主要变动：") + largest.prefix(4).joined(separator: words.pick("; ", "；"))
         var content = [Markup.table(headings, rows)] + (largest.isEmpty ? [] : [.note(moves)])
         if ladder.isRestated { content.append(.note(words.pageText("restated"))) }
-        let marker = mark(report.origin(of: days))
+        // The marks describe the first ladder's source.
+        let marker = mark(ladder.isRestated == report.ladders[0].isRestated ? report.origin(of: days) : .recorded)
         return
             "<div class=\"block\"><h3>\(words.ladder(source.name))\(marker)</h3>\n\(content)\(revenue(on: source))</div>\n"
     }

@@ -206,6 +206,7 @@ package final class CockpitService {
         cockpit.reconstructPastIfDue()
         if hasLoadedErasures { cockpit.updateCampaignsIfDue() }
         eraser?.updateInBackground()
+        if let eraser { cockpit.restater.forget(after: eraser.erased) }
     }
 
     package func stop() {

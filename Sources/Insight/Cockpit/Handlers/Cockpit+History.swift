@@ -8,12 +8,13 @@ import Rules
 
 extension Cockpit {
     /// Returns which days of the history were reconstructed, meaning computed afterwards from the orders because they
-    /// were not recorded at the time. If one of a report's `sources` is the restatement, the result describes that.
+    /// were not recorded at the time. The result describes the first of a report's `sources`, or else the record.
     func reconstructedPast(_ sources: [RungSource] = []) throws(Problem) -> ReconstructedPast {
         // Read the flag before reading the store. Otherwise a reconstruction that finishes between the two reads would
         // be reported as neither running nor stored.
-        let isRunning = reconstructor.isRunning || (history != nil && sources.contains { $0.log == nil })
-        let log = sources.compactMap(\.restatement).first?.history ?? history
+        let isAwaited = history != nil && sources.contains { $0.log == nil } && !restater.hasFailed
+        let isRunning = reconstructor.isRunning || isAwaited
+        let log = sources.first?.log ?? history
         return ReconstructedPast(
             isRunning: isRunning,
             stored: try readHistory { () throws(DatabaseFailure) in try log?.store.reconstruction() })

@@ -23,7 +23,7 @@ extension Cockpit {
             month: request.parameters["month"], firstDay: daily.firstDay, lastWholeDay: aggregates.lastWholeDay)
         let first = period.days(comparedBy: .previous).lowerBound - 1
         let sourced = try comparable(daily, on: period.days, since: first, waits: true)
-        let past = try reconstructedPast(Array(sourced.sources.values))
+        let past = try reconstructedPast(sourced.sources.keys.sorted().map(sourced.source))
         let report = try readHistory { () throws(DatabaseFailure) in try MonthlyReport(sourced, period, past) }
         let accuracy = aggregates.rules.warnings.isEmpty || !isWhole ? nil : try warningAccuracy(for: period.days)
         let words = ReportWording(language, rules: aggregates.rules, currency: aggregates.currency)

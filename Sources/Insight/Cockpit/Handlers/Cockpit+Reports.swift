@@ -77,7 +77,7 @@ extension Cockpit {
             heldBackRefit: options.heldBackRefit(), sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
             change: change)
         overview.guests = guests
-        let past = try reconstructedPast(Array(shown.sources.values))
+        let past = try reconstructedPast(shown.sources.keys.sorted().map(shown.source))
         return try readHistory { () throws(DatabaseFailure) in
             try json { json throws(DatabaseFailure) in
                 daily.aggregates.metadata.write(to: json)

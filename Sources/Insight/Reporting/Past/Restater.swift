@@ -38,6 +38,7 @@ package final class Restater: Sendable {
         var retryAt: Int64 = 0
         /// A replay that began before a removal may have read the former state, so its result is dropped.
         var removals = 0
+        var erasureRevision = 0
     }
 
     private let shards: AllShards
@@ -54,6 +55,15 @@ package final class Restater: Sendable {
             state.removals += 1
         }
     }
+
+    /// Forgets the restatement if somebody has been erased since the last call, because it holds ids.
+    package func forget(after erased: ErasedIDs) {
+        let revision = erased.revision
+        if state.withLock({ exchange(&$0.erasureRevision, with: revision) }) != revision { forget() }
+    }
+
+    /// Whether the last replay has failed, and will not be repeated soon.
+    package var hasFailed: Bool { state.withLock { $0.retryAt } > TrustedClock.monotonic() + Restater.minPause }
 
     /// Frees an earlier day's restatement, which nothing would replace once the ladders have settled.
     package func forget(before today: Int64) {

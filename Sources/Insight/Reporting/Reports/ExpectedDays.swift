@@ -19,6 +19,7 @@ struct ExpectedDays {
     }
 
     func comparisonOfTopRung() throws(DatabaseFailure) -> Int64? {
+        guard daily.source(0).log != nil else { return nil }
         let first = try daily.firstCountedDay(on: 0) ?? aggregates.today
         return try firstDay { days, compared throws(DatabaseFailure) in
             guard compared.upperBound >= first, reaches(compared.upperBound, from: days, on: 0) else { return false }
@@ -29,6 +30,7 @@ struct ExpectedDays {
     /// The rate stands for the shop if half of the customers were there when the period began. With steady growth, that
     /// takes as many days before the period as it has itself.
     func churnRate(_ lost: LostRungs) throws(DatabaseFailure) -> Int64? {
+        guard daily.source(lost.index).log != nil else { return nil }
         let first = try daily.firstCountedDay(on: lost.index) ?? aggregates.today
         return try firstDay { days, _ in days.lowerBound > max(first, aggregates.days.opening + days.length - 1) }
     }
