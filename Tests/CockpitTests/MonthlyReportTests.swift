@@ -96,6 +96,15 @@ import Testing
         #expect(try shop.text("/v1/revenue").contains("\"within_noise\":\(isNoise)"))
     }
 
+    @Test func aChurnRateOfAFewEarlyCustomersIsLeftOut() throws {
+        let shop = try smallShop()
+        let arrivals = (0..<8).map { change("2026-01-09", "new\($0)", nil, "other") }
+        try addHistory(
+            to: shop, arrivals + [change("2026-01-12", "c", "other", "lost")], counts: ["other": 9, "lost": 1])
+        let found = rows(try shop.text("/v1/report"))
+        #expect(!found.contains { $0.hasPrefix("Churn rate|50.0%") })
+    }
+
     @Test func theDefaultIsTheLastWholeMonth() throws {
         let html = try smallShop().text("/v1/report")
         #expect(html.contains("<title>Monthly report 2026-01</title>") && !html.contains("class=\"caution\""))

@@ -72,6 +72,7 @@ package struct MonthlyReport {
             for (metric, value) in found { values[metric, default: [:]][days] = value }
         }
         values[.churnRate] = try daily.churnRates(months)
+        if try daily.smallChurnBase(period.days) != nil { values[.churnRate]?[period.days] = nil }
         for days in months.dropLast() where try !daily.hasLostCustomers(before: days) {
             values[.churnRate]?[days] = nil
         }

@@ -238,7 +238,8 @@ package struct DailyAggregates {
 
     /// Returns the number of customers of whom the churn rate of `days` is a share, if they are fewer than half of those
     /// who are not lost at the end. That happens if `days` begin soon after the first order.
-    func smallChurnBase(_ days: DayRange, _ lost: LostRungs) throws(DatabaseFailure) -> Int64? {
+    package func smallChurnBase(_ days: DayRange) throws(DatabaseFailure) -> Int64? {
+        guard let lost = LostRungs(aggregates.rules) else { return nil }
         let base = try notLost(lost, on: sourceCalendar(lost.index).wholeFiles(days).lowerBound - 1)
         let atEnd = try notLost(lost, on: countingDay(days))
         return base > 0 && 2 * base < atEnd ? base : nil

@@ -165,7 +165,7 @@ package struct Overview {
             let calendar = try daily.sourceCalendar(lost.index)
             let known = ranges.filter { calendar.moveDays($0, of: period) == $0 }
             let rates = try daily.churnRates(known)
-            let smallBase = try daily.smallChurnBase(period.days, lost)
+            let smallBase = try daily.smallChurnBase(period.days)
             let hasRate = rates[period.days] != nil && smallBase == nil
             let expectedOn = try hasRate ? expected.comparisonOfChurn(lost) : expected.churnRate(lost)
             kpis.append(
