@@ -61,11 +61,15 @@ package struct Period: Sendable {
     }
 
     /// A range that is exactly a month, quarter or year becomes that period, so that it has only one comparison.
-    private init(range: DayRange, lastWholeDay: Int64) {
-        let unit = CalendarUnit.allCases.first { $0.days(of: $0.number(of: range.lowerBound)) == range }
-        kind = unit.map(Kind.calendar) ?? .range
-        days = range
-        isCurrent = range.upperBound == lastWholeDay
+    private init(range: DayRange, known: DayRange) {
+        func unit(of days: DayRange) -> CalendarUnit? {
+            CalendarUnit.allCases.first { $0.days(of: $0.number(of: days.lowerBound)) == days }
+        }
+        let first = unit(of: range) == nil ? max(range.lowerBound, known.lowerBound) : range.lowerBound
+        let cut: DayRange = first...min(range.upperBound, known.upperBound)
+        kind = (unit(of: range) ?? unit(of: cut)).map(Kind.calendar) ?? .range
+        days = cut
+        isCurrent = cut.upperBound == known.upperBound
     }
 
     /// Parses the `period` parameter. `firstDay` is the first day with data.
@@ -87,7 +91,7 @@ package struct Period: Sendable {
             guard range.overlaps(known) else {
                 throw .invalidParameter("period", text, "the data covers \(known.text)")
             }
-            self.init(range: range.clamped(to: known), lastWholeDay: lastWholeDay)
+            self.init(range: range, known: known)
         } else {
             throw .invalidParameter(
                 "period", text,
