@@ -7,6 +7,14 @@ import Testing
 @testable import Reporting
 
 @Suite struct RungColourTests {
+    @Test func aGreyWorstRungHoldsNoColour() throws {
+        let store = try HistoryStore(Database.inMemory, .init(days: 400, bytes: 1 << 30))
+        let history = HistoryQueries(store, nil) { Issue.record("\($0)") }
+        let ladder = LadderSource(
+            name: "tier", rungs: [.init(name: "a", rule: "recency < 5"), .init(name: "b", rule: nil)])
+        #expect(try history.colours(of: ladder) == [0: 1])
+    }
+
     @Test func aNewRungTakesTheFirstFreeColour() throws {
         let store = try HistoryStore(Database.inMemory, .init(days: 400, bytes: 1 << 30))
         func colours(_ names: String...) throws -> [Double] {

@@ -9,7 +9,9 @@ extension HistoryQueries {
     package func colours(of ladder: LadderSource) throws(DatabaseFailure) -> [Int: Int64] {
         func key(_ colour: Int64) -> String { "colour \(colour) \(ladder.name)" }
         let digests: [Int64] = ladder.rungs.map { Int64(bitPattern: Digest(of: Array($0.name.utf8)).low) }
-        let rungs = ladder.ranking.filter { !ladder.isLost($0) }
+        var rungs = ladder.ranking.filter { !ladder.isLost($0) }
+        // Without lost rungs, the worst one is grey.
+        if rungs.count == ladder.rungs.count, rungs.count > 1 { rungs.removeLast() }
         var colours: [Int: Int64] = [:]
         var colour: Int64 = 1
         while let holder = try store.metadataValue(key(colour)) {
