@@ -69,7 +69,9 @@ function lengthsNote({ id, unit, like_for_like: adjusted }, a, b) {
 // Announces the next missing tile, or else the next missing comparison.
 function comingNote(kpis) {
   const awaited = kpis.filter(k => k.expected_on).sort((a, b) => a.expected_on.localeCompare(b.expected_on)),
-    next = awaited.find(k => !hasValue(k)) ?? awaited[0];
+    next = awaited.find(k => !hasValue(k)) ?? awaited[0],
+    undated = kpis.find(k => k.small_base && !k.expected_on);
+  if (undated) return footnote(t('coming.undated', { x: kpiName(undated) }));
   if (!next) return null;
   const words = { x: kpiName(next), day: dated(next.expected_on) };
   return h('p', { class: 'small footnote coming' }, t(hasValue(next) ? 'coming.comparison' : 'coming', words));

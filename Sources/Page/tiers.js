@@ -61,14 +61,14 @@ function headline(x) {
   const tier = rungName(x.ladder, best.rung),
     count = (n, by) => to(n && movers(x, by), num(n));
   return [
-    spend > 0 && earnerOf(best)
+    spend > 0 && earnerOf(best) && (x.at_start || !x.reconstruction?.running)
       ? t('tiers.title', { tier, x: pct(spendOf(best) / spend), days: duringPeriod(x.period) })
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
     best.left === null
       ? !x.reconstruction?.running && begun(x.since) + t('full.stop')
       : x.filling
         ? t('tiers.filling')
-        : rich('tiers.moved', {
+        : rich(x.restated ? 'tiers.restated' : 'tiers.moved', {
             tier,
             days: moveDays(x),
             n: count(best.left, { from: best.rung }),

@@ -148,6 +148,11 @@ def own_no_tile_apologises_in_a_young_shop(place: Place) -> None:
 def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
     """Customers in a grace period are members, but no growth. A list of moves comes from the same past as its count."""
 
+    def restate_moves(answer: dict) -> None:
+        answer["restated"] = True
+        for flow in answer["flows"]:
+            flow["moved"]["restated"] = "true"
+
     def restate(answer: dict) -> None:
         answer["kpis"][1].update(value=631, previous=None, like_for_like={"value": 492, "previous": 453})
         answer["ladders"][0]["restated"] = True
@@ -155,13 +160,15 @@ def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
 
     with Visit(place) as visit:
         alter(visit, "overview", restate)
-        alter(visit, "tiers", lambda x: [flow["moved"].update(restated="true") for flow in x["flows"]])
+        alter(visit, "tiers", restate_moves)
         visit.open("overview", ".tier-shares")
         expect_text(visit, ".tier-shares", "631", "+39", "today’s rules")
         expect_text(visit, ".figure:nth-child(2)", "631", "8.6%", "492 meeting the rule, was 453")
         visit.open("tiers", ".rungs")
+        expect_text(visit, ".lead", "no longer meet the rule")
         with visit.page.expect_request(re.compile(r"/v1/customers\?.*restated=true")):
             visit.page.locator(".lead a").first.click()
+        visit.page.wait_for_selector("text=Movement by the rules")
         visit.page.unroute_all(behavior="ignoreErrors")
 
 

@@ -193,7 +193,7 @@ own_states = {
         "people": "登录 rfmd",
         "stale": "部分数据有延迟",
         "partial": "Only 4 of 6",
-        "young": "Churn rate should appear by",
+        "young": "Churn rate should appear around",
         "rich": "亿",
     }.items()
 }
