@@ -242,6 +242,23 @@ import Worker
         #expect(try signedNotes() == ["bo:b", "mei:a"])
     }
 
+    @Test func anOutcomeWithoutANoteKeepsAColleaguesCallBack() throws {
+        let (at, until) = (try save(#""done":true"#, as: "mei"), dayText(today + 5))
+        try save(#""done":false,"until":"\#(until)","previous_note":"""#, as: "mei", replacing: at)
+        try save(#""done":true,"outcome":"not_interested","previous_note":"""#, as: "bo", replacing: at)
+        #expect(try signedNotes() == ["bo:", "mei:"])
+        #expect(try shop.json("/v1/calls", ["id": "late"]).objects("calls").last?.string("until") == until)
+    }
+
+    @Test func aSecondAccountDoesNotTakeTheDateOfALaterNote() throws {
+        try called("late", daysAgo: 20, .reached)
+        try save(#""done":false,"note":"a""#, as: "al")
+        let at = try shop.json("/v1/calls", ["id": "late"]).objects("calls").last?.string("at")
+        try save(#""done":true,"note":"b""#, as: "bo", replacing: at)
+        #expect(try signedNotes() == ["al:a", "bo:b", "mei:"])
+        #expect(try ids("done").isEmpty)
+    }
+
     @Test func theLaterOfTwoAccountsDecides() throws {
         let (at, until) = (try save(#""done":true"#, as: "mei"), dayText(today + 5))
         try save(#""done":true,"note":"b","previous_note":"""#, as: "bo", replacing: at)

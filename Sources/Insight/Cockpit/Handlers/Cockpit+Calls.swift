@@ -27,10 +27,8 @@ extension Cockpit {
                 "no list would show this customer: they have no order, may not be contacted, or fail cockpit.follow_up")
         }
         let corrected = replaced.flatMap { body.mayCorrect($0.mark, in: history, as: user) ? $0 : nil }
-        let last = history.marks.last?.mark
-        // A second account of a call is no new call, so it does not start a new rest.
-        let nextTime: Int64 = replaced == nil ? MarkRequest.time(after: last) : (last?.at ?? 0) + 1
-        let time = corrected?.mark.at ?? nextTime
+        let amendedAt = replaced.map { MarkRequest.time(amending: $0.mark, in: history) }
+        let time: Int64 = corrected?.mark.at ?? amendedAt ?? MarkRequest.time(after: history.marks.last?.mark)
         // A corrected call keeps its caller and its occasion, and so does not settle a warning that came later.
         let author = corrected == nil ? user : corrected?.mark.by
         let done = replaced.flatMap { $0.mark.isNoteOnly || $0.mark.putOffUntil != nil ? nil : $0.mark }

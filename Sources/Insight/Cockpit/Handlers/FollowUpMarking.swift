@@ -76,18 +76,26 @@ struct MarkRequest {
             outcome: outcome, note: note)
     }
 
-    /// Returns false if the request was made on an outdated view, or would change the note on a colleague's entry. It
-    /// then becomes a further entry, so that no note is lost or appears under another name.
+    /// Returns false if the request was made on an outdated view, or would overwrite what a colleague wrote. It
+    /// then becomes a further entry, so that nothing is lost or appears under another name.
     func mayCorrect(_ mark: FollowUpMark, in history: CallHistory, as user: String?) -> Bool {
-        if let previousNote {
-            let isSuperseded = history.marks.contains { $0.mark.at > mark.at && $0.mark.settlesFollowUp }
-            if isSuperseded || previousNote != (mark.note ?? "") { return false }
-        }
-        return mark.by == user || mark.note == note
+        // Programs that send no `previous_note` rely on correcting anybody's call in place.
+        guard let previousNote else { return mark.by == user || mark.note == note }
+        let isSuperseded = history.marks.contains { $0.mark.at > mark.at && $0.mark.settlesFollowUp }
+        return mark.by == user && !isSuperseded && previousNote == (mark.note ?? "")
     }
 
     /// Returns the time for a new mark. The newest mark decides, even if the clock has been set back.
     static func time(after last: FollowUpMark?) -> Int64 { max(TrustedClock.systemClocks().real, (last?.at ?? 0) + 1) }
+
+    /// Returns the time for a second account of a call. It directly follows the latest call, so that it decides the
+    /// status but starts no new rest.
+    static func time(amending mark: FollowUpMark, in history: CallHistory) -> Int64 {
+        let lastCall = history.marks.last { $0.mark.settlesFollowUp }
+        var next: Int64 = max(mark.at, lastCall?.mark.at ?? 0) + 1
+        while history.marks.contains(where: { $0.mark.at == next }) { next += 1 }
+        return next
+    }
 }
 
 extension Cockpit {
