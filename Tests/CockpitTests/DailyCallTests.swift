@@ -115,6 +115,18 @@ import Worker
         #expect(try listed("regular").sorted() == ["burst", "burstLate", "late", "lumpy", "onTime"])
     }
 
+    @Test func aLongHorizonKeepsOneTimeBuyersOnTodaysList() throws {
+        var fit = TestShop.fit
+        fit.model?.horizon = 180
+        let orders: TestShop.Orders = [
+            "early": [(45, 9_000)], "late": [(46, 9_000)],
+            "regular": TestShop.regular(4, gap: 56, silence: 46, amount: 9_000),
+        ]
+        let shop = try TestShop(orders, ladders: [Self.ladder], fit: fit)
+        let rows = try shop.json("/v1/follow-up", ["list": "today"]).objects("rows")
+        #expect(rows.map { $0.string("customer_id") } == ["late"])
+    }
+
     @Test func puttingOffAnEarlyCustomerDoesNotMakeThemDue() throws {
         try record("early", #"{"done":false,"until":"\#(dayText(today + 5))"}"#)
         #expect(try ids("today") == Self.firstTen + ["older"])

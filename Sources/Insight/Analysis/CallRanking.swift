@@ -61,6 +61,12 @@ package struct CallRanking {
     /// Returns the customer's usual gap in days, or half a horizon if they have ordered on one day only.
     package func expectedGap(_ ordinal: Int) -> Int64 { reader.usualGap(of: ordinal) ?? horizon / 2 }
 
+    /// Returns true for a one-time buyer whose time on the list is running out. With a long horizon, they would
+    /// otherwise leave it before their expected gap has passed.
+    package func isLastChance(_ ordinal: Int, _ features: Features) -> Bool {
+        features.recency > CallRanking.defaultHorizon / 2 && list(of: ordinal, features) == .oneTime
+    }
+
     /// Returns the average spend per purchase day of a customer who is in their second year of silence, but has missed
     /// only one order.
     package func usualOrder(ifYearlyBuyer ordinal: Int, _ features: Features) -> Int64? {

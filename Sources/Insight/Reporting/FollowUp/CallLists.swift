@@ -97,7 +97,7 @@ extension FollowUpEntries {
         switch entry.reason {
         case .warning, .falling: return true
         // An early customer has the reason `callBack` as soon as they are put off, which does not make them due.
-        case .callBack, .nearTop, .routine: return false
+        case .callBack, .nearTop, .routine: return ranking.isLastChance(ordinal, reader.features(ordinal))
         case .pastGap:
             // The silence must also exceed the gap that the customer's row states.
             let metrics = CustomerMetrics(ordinal, reader, entry.spend)
