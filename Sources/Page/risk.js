@@ -19,11 +19,7 @@ export function rhythm(row) {
 }
 
 /** @type {(row: Object) => ?number} The usual gap in days, or the mean gap of a customer who orders in bursts. */
-export function statedGap({ usual_gap_days: gap, typical_gap_days: mean, purchase_days: days, orders_total: orders }) {
-  // Several orders on one day must not hide the pauses, so this mean is of the gaps between days with an order.
-  const meanOfDays = (mean * (orders - 1)) / (days - 1);
-  return days > 3 && gap < 14 && meanOfDays > 2 * gap ? Math.round(meanOfDays) : gap;
-}
+export const statedGap = row => row.irregular_gap_days ?? row.usual_gap_days;
 
 function curve({ first_day: firstDay, past, future }, label, now) {
   const risks = [...past, ...future],

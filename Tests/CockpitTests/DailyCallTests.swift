@@ -115,6 +115,20 @@ import Worker
         #expect(try listed("regular").sorted() == ["burst", "burstLate", "late", "lumpy", "onTime"])
     }
 
+    @Test func onlyACustomerWithBurstsHasAnIrregularGap() throws {
+        func gap(_ daysAgo: [Int64]) throws -> Double? {
+            let orders: TestShop.Orders = ["ann": daysAgo.map { (daysAgo: $0, amount: 100) }]
+            let shop = try TestShop(orders, ladders: [Self.ladder], fit: TestShop.fit)
+            return try shop.json("/v1/customers/ann").number("irregular_gap_days")
+        }
+        #expect(try gap([361, 26, 18, 10]) == 117)
+        #expect(try gap([52, 20, 15, 10]) == 14)
+        #expect(try gap([40, 20, 15, 10]) == nil)
+        #expect(try gap([295, 70, 40, 10]) == nil)
+        // Several orders on one day do not shorten the mean.
+        #expect(try gap([130, 20, 20, 15, 15, 10, 10]) == 40)
+    }
+
     @Test func aLongHorizonKeepsOneTimeBuyersOnTodaysList() throws {
         var fit = TestShop.fit
         fit.model?.horizon = 180

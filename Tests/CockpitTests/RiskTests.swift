@@ -80,6 +80,7 @@ import Testing
     @Test(arguments: [
         "scores", "fit", "incomplete_customers", "risk_over_time", "r_score", "churn_risk", "yearly_spend",
         "risk_weighted_spend", "expected_loss", "usual_gap_days", "purchase_days", "urgency", "put_off", "usual_order",
+        "irregular_gap_days",
     ])
     func aLadderReplacesAFieldOfTheSameName(name: String) throws {
         let ladder = LadderSource(name: name, rungs: [LadderSource.Rung(name: "everyone", rule: nil)])

@@ -87,7 +87,7 @@ extension CustomerDetails {
     private func rhythmLine() -> String {
         let metrics = metrics
         guard let gap = metrics.usualGap else { return "all orders were placed on one day" }
-        if let mean = metrics.irregularGap(orders: Int64(scored.scores.features(ordinal).ordersTotal)) {
+        if let mean = metrics.irregularGap {
             return "orders irregularly, every \(mean) days on average"
         }
         switch metrics.purchaseDays {

@@ -22,12 +22,14 @@ struct CustomerMetrics {
     /// The median of the latest gaps between purchase days, in days.
     let usualGap: Int64?
     let purchaseDays: Int64
+    private let orders: Int64
 
     init(_ ordinal: Int, _ reader: CustomerReader, _ spend: YearlySpend) {
         let (features, query) = (reader.features(ordinal), reader.query)
         expectedLoss = spend.expectedLoss
         usualGap = reader.usualGap(of: ordinal)
         purchaseDays = reader.purchases(of: ordinal, features).days
+        orders = Int64(features.ordersTotal)
         let values = query.values.prefix(2).map { $0.measure(features, query.constants) }
         (typicalGap, activityTrend) = (values[0], values[1])
         valueAtRisk = CustomerMetrics.valueAtRisk(features)
@@ -51,9 +53,9 @@ struct CustomerMetrics {
     /// The typical gap in tenths of a day, which is precise enough for display.
     var typicalGapTenths: Int64? { typicalGap.map { ($0 * 10 + 43_200_000) / CivilTime.millisecondsPerDay } }
 
-    /// Returns the mean gap in days of a customer who orders in bursts, and whose usual gap is therefore no habit. It
+    /// The mean gap in days of a customer who orders in bursts, and whose usual gap is therefore no habit. It
     /// is nil for other customers.
-    func irregularGap(orders: Int64) -> Int64? {
+    var irregularGap: Int64? {
         guard let usualGap, usualGap < 14, purchaseDays > 3 else { return nil }
         // Several orders on one day must not hide the pauses, so this mean is of the gaps between days with an order.
         let meanTenths = (typicalGapTenths ?? 0) * (orders - 1) / (purchaseDays - 1)
@@ -67,6 +69,7 @@ struct CustomerMetrics {
         json.money("value_at_risk", valueAtRisk, exponent: exponent)
         if !rules.hasLadder(named: "expected_loss") { json.money("expected_loss", expectedLoss, exponent: exponent) }
         if !rules.hasLadder(named: "usual_gap_days") { json.number("usual_gap_days", usualGap) }
+        if !rules.hasLadder(named: "irregular_gap_days") { json.number("irregular_gap_days", irregularGap) }
         if !rules.hasLadder(named: "purchase_days") { json.number("purchase_days", purchaseDays) }
     }
 }

@@ -101,8 +101,7 @@ extension FollowUpEntries {
         case .pastGap:
             // The silence must also exceed the gap that the customer's row states.
             let metrics = CustomerMetrics(ordinal, reader, entry.spend)
-            let features = reader.features(ordinal)
-            return features.recency > (metrics.irregularGap(orders: Int64(features.ordersTotal)) ?? 0)
+            return reader.features(ordinal).recency > (metrics.irregularGap ?? 0)
         }
     }
 }
