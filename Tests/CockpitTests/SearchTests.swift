@@ -23,6 +23,10 @@ import Testing
         check("13800138000", isID: true, foundBy: ["+86 138 0013 8000", "１３８００１３８０００"], notBy: ["913800138000"])
     }
 
+    @Test func aPaddedIDDoesNotFindAShorterOne() {
+        check("2345678", isID: true, foundBy: ["02345678"], notBy: ["012345678", "0012345678"])
+    }
+
     @Test func caseAndAccentsAreIgnored() {
         for name in ["José", "Jose\u{301}", "Jose"] { check(name, foundBy: ["jose", "JOSÉ"], notBy: ["josh"]) }
         check("Łukasz Søren Đặng Straße Işık", foundBy: ["lukasz soren dang strasse isik"])

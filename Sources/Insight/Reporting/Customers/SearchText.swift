@@ -18,7 +18,7 @@ struct SearchText: Sendable, Hashable {
         let parts = text.split { $0.isWhitespace || $0 == "," || $0 == "，" }
         words = isPhone ? [folded] : parts.map { TextFolding.folded($0) }.filter { !$0.isEmpty }
         phone = isPhone ? digits.array : nil
-        isBareNumber = folded == digits.array
+        isBareNumber = folded.allSatisfy(PhoneDigits.isDigit)
     }
 }
 
