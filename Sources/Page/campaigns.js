@@ -67,7 +67,7 @@ function dueDate(campaign) {
   if (!next) return null;
   if (Date.parse(next) <= (knownUntil ? Date.parse(knownUntil) : Date.now())) return h('p', {}, t('campaign.measuring'));
   const due = (key, time) => h('p', {}, paragraph(t(key, { day: day(time) }), knownUntil && t('campaign.next.file')));
-  if (verdictOf(campaign) !== 'too_early') return due('campaign.next', next);
+  if (verdictOf(campaign) !== 'too_early' || campaign.measured) return due('campaign.next', next);
   return selection?.trigger && !selection.trigger.once ? due('campaign.earliest', next) : due('campaign.verdict', last);
 }
 

@@ -99,16 +99,18 @@ def own_campaigns_show_orders_and_the_date_of_the_verdict(place: Place) -> None:
     holdout = group("holdout", 210)
     arms = [arm(group("action", 200), holdout, verdict="too_early")]
     dates = {"next_result_at": "2099-04-01T04:00:00Z", "last_result_at": "2099-04-03T04:00:00Z"}
-    sent = campaign("sale", "one_off", holdout, arms, orders_so_far={"action": 36, "holdout": 30}, **dates)
+    sent = campaign("sale", "one_off", holdout, arms, orders_so_far={"action": 36, "holdout": 30}, measured=0, **dates)
     running = sent | {"name": "call", "kind": "playbook", "selection": {"trigger": {"warning": "overdue"}, "where": ""}}
+    undecided = running | {"name": "slow", "measured": 11}
     for language, earliest, *phrases in (
-        ("en-US", "Apr 1, 2099 at the earliest", "verdict is due on Apr 3", "36\n18 per 100", "30\n14.3 per 100"),
-        ("zh-CN", "最早在2099年4月1日", "结论将在2099年4月3日", "36\n每百人 18", "30\n每百人 14.3"),
+        ("en-US", "Apr 1, 2099 at the earliest", "Results are due on Apr 3", "36\n18 per 100", "30\n14.3 per 100"),
+        ("zh-CN", "最早在2099年4月1日", "结果将在2099年4月3日", "36\n每百人 18", "30\n每百人 14.3"),
     ):
         with Visit(place, language, width=390) as visit:
-            alter(visit, "campaigns", lambda answer: answer.update(campaigns=[sent, running]))
+            alter(visit, "campaigns", lambda answer: answer.update(campaigns=[sent, running, undecided]))
             expect_text(visit.open("campaigns", ".campaign"), card("sale"), *phrases)
             expect_text(visit, card("call"), earliest)
+            expect_text(visit, card("slow"), "The next result is due" if language == "en-US" else "下一批结果")
             sound(visit, f"campaigns-first-day-{language}")
 
 
