@@ -417,6 +417,7 @@ def own_campaigns_in_other_views(place: Place) -> None:
         expect_text(visit, ".destination", "Expired\n7", "Withdrawn\n31")
         page.keyboard.press("5")
         page.get_by_role("button", name="Monthly report").click()
+        expect_text(visit, "dialog[open]", "It names up to ten customers")
         form = page.get_by_role("dialog")
         expect("incomplete" not in visit.text("dialog option:checked"), "the default month is not a whole one")
         (month,) = form.get_by_label("Month").select_option(index=3)
