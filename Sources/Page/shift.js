@@ -25,6 +25,8 @@ const growthText = (growth, isPerDay) =>
   isPerDay ? t('shift.per.day', { x: signed(growth, pct) }) : signed(growth, pct);
 const causeLink = cause => h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value));
 const moverLink = row => (row.field ? causeLink(row) : person(row.customer_id, false, row.display_name));
+// The id follows a name, because names are not unique.
+const moverName = row => [moverLink(row), row.display_name && h('small', {}, ' (', h('bdi', {}, row.customer_id), ')')];
 const moverField = ({ field }) => (field ? fieldName(field) : t('customer'));
 
 /** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
@@ -146,7 +148,7 @@ export function moversCard({ change }, q) {
   if (!isShown(change)) return null;
   const chosen = change.movers.find(each => each.field === q.by) ?? change.movers[0],
     options = change.movers.map(each => [moverField(each), href('overview', { ...q, by: each.field }), each === chosen]),
-    line = each => row(moverLink(each), `${money(each.before)} → ${money(each.now)}`, each.now - each.before),
+    line = each => row(moverName(each), `${money(each.before)} → ${money(each.now)}`, each.now - each.before),
     shown = q.movers === 'all' ? Infinity : MOVERS_SHOWN,
     list = rows => (rows.length ? h('ul', {}, rows.slice(0, shown).map(line)) : '–'),
     side = key => h('div', {}, h('h3', {}, t(`shift.${key}`)), list(chosen[key])),

@@ -102,7 +102,7 @@ def own_overview_opens_with_the_change(place: Place) -> None:
             fits_two_screens(visit)
         amounts = [re.sub(r"[^\d+−]", "", x) for x in visit.page.locator(".waterfall b").all_inner_texts()]
         expect(amounts == ["1000", "+200000", "+50", "−300", "−200000", "750"], f"the waterfall has {amounts}")
-        expect("Corner shop 0 → 300 +300" in plain(visit.text(".movers")), "the winner lacks their amounts")
+        expect("Corner shop (c1) 0 → 300 +300" in plain(visit.text(".movers")), "the winner lacks their amounts")
         visit.page.click(".movers .text")
         visit.answered("movers=all")
         expect(visit.page.locator(".movers li").count() == len(gained + lost), "some customers stay hidden")
