@@ -51,6 +51,24 @@ import Testing
             }
             return rows.values.sorted { (a: Row, b: Row) in (abs(b.change), a.name) < (abs(a.change), b.name) }
         }
+
+        /// Returns the row that the headline of a large change must name. A customer comes first.
+        func cause(of total: Row) -> Row? {
+            let values = [cause(of: total, in: "region"), cause(of: total, in: "category")].compactMap(\.self)
+            return cause(of: total, in: nil) ?? values.max { abs($0.change) < abs($1.change) }
+        }
+
+        /// A cause brings half of the change after the largest opposite row, and the rest changes half as fast at most.
+        private func cause(of total: Row, in field: String?) -> Row? {
+            func share(_ row: Row) -> Double { Double(row.change) / Double(total.change) }
+            let all = rows(field)
+            guard let top = all.first(where: { share($0) > 0 }), top.before < total.before else { return nil }
+            let opposite: Int = all.first(where: { share($0) < 0 })?.change ?? 0
+            let restBefore = Double(total.before - top.before) / Double(total.before)
+            let net = Double(top.change + opposite) / Double(total.change)
+            let rest: Double = 1 - share(top)
+            return net >= 0.5 && rest <= restBefore / 2 ? top : nil
+        }
     }
 
     private func makeShop(_ orders: [Order], hasRegions: Bool = false) throws -> TestShop {
@@ -154,6 +172,10 @@ import Testing
                 #expect(change.objects("headline").first?.string("phrase") == way, "seed \(seed), \(period)")
                 let named = checkTables(change, books)
                 #expect(named.count <= (way == nil ? 0 : 1))
+                let expected: Row? = way == nil ? nil : books.cause(of: total)
+                #expect(named.first == expected, "seed \(seed), \(period)")
+                // The report calls every change that it does not state usual, so none of those may be significant.
+                if way == nil { #expect(change["significant"] as? Bool == false) }
                 for cause in named { #expect(Double(cause.change) / Double(total.change) >= 0.5) }
                 initials.insert(String(named.first?.name.prefix(1) ?? ""))
                 try checkLists(change, books, shop)
