@@ -24,7 +24,7 @@ extension RevenueChange {
     /// The relative change of the sums, whatever the periods' lengths.
     package var plainGrowth: Double { Double(total.difference) / Double(total.before.revenue) }
 
-    /// Whether revenue changed by enough to state, both in total and per day.
+    /// Whether revenue changed by enough to state, both in total and per day. `isReal` implies it.
     package var isLarge: Bool {
         min(plainGrowth, growth) >= Self.minChange || max(plainGrowth, growth) <= -Self.minChange
     }
