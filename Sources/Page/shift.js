@@ -26,7 +26,7 @@ const growthText = (growth, isPerDay) =>
 const causeLink = cause => h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value));
 const moverLink = row => (row.field ? causeLink(row) : person(row.customer_id, false, row.display_name));
 // The id follows a name, because names are not unique.
-const moverName = row => [moverLink(row), row.display_name && h('small', {}, ' (', h('bdi', {}, row.customer_id), ')')];
+const moverName = row => [moverLink(row), row.display_name && [' (', h('bdi', {}, row.customer_id), ')']];
 const moverField = ({ field }) => (field ? fieldName(field) : t('customer'));
 
 /** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
