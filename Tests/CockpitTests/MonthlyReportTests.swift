@@ -185,7 +185,7 @@ import Testing
         past.estimates[.refundDates] = day("2025-12-20")
         let html = try page(past: past)
         #expect(rows(html).contains("Churn rate|20.0%†|–|–"))
-        #expect(html.contains("rfmd did not record the tiers from 1 Nov 2025 to 15 Jan 2026"))
+        #expect(html.contains("rfmd worked out the tiers of 1 Nov 2025 to 15 Jan 2026"))
         #expect(!html.contains("are estimates") && !html.contains("still loading"))
         past.estimates[.refundDates] = day("2026-01-10")
         #expect(rows(try page(past: past)).contains("Churn rate|20.0%‡|–|–"))

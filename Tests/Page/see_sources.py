@@ -138,15 +138,15 @@ def own_a_reconstructed_past(place: Place) -> None:
         expect(visit.page.locator(".about tbody tr").count() > 52, "the trend covers less than a year")
         expect(not visit.page.locator(".figure .origin").count(), "caveats crowd the KPIs")
         visit.page.locator(".about summary").click()
-        expect_text(visit, ".about", "worked them out from the orders", "past clicks are not kept")
+        expect_text(visit, ".about", "rfmd worked out the tiers of", "past clicks are not kept")
         visit.picture("imported-overview")
         visit.usable()
         show(visit, "tiers")
         expect_text(visit.unfold(), ".movement", "from past orders")
         visit.page.locator(".about").evaluate("fold => { fold.open = true; }")
-        expect_text(visit, ".about", "worked them out from the orders")
+        expect_text(visit, ".about", "rfmd worked out the tiers of")
         show(visit, addresses(place)[-1])
-        expect_text(visit.unfold(), ".changes", "worked them out from the orders")
+        expect_text(visit.unfold(), ".changes", "rfmd worked out the tiers of")
         visit.quiet()
     with Visit(place) as visit:
         for address in ("overview", "tiers", addresses(place)[-1]):
