@@ -54,11 +54,6 @@ SLOW = {
     "Repairs", "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract", "ServeTests",
     "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
-# Every view in English on a desktop and in Chinese on a phone, and the checks that need the mock server's states.
-VIEWS = """
-    en-US-light-desk zh-CN-dark-phone own_words own_size own_overview calendar_periods revenue_by_month own_files
-    reconstructed_past own_portraits own_view_changes excel_variant own_calls own_calm own_campaigns own_source_that
-    upload_in_chinese upload_with upload_refusals upload_notices""".split()
 SEEDS = 5_000
 
 
@@ -119,7 +114,7 @@ def browser_jobs() -> list[Job]:
 
     return [
         job("PageUploaded", "Page/uploaded.py", needs="RFMD_TEST_DATA"),
-        Job("PageViews", "browser", Kind.SHOP, [*python, f"{ROOT}/Tests/Page/views.py", *VIEWS]),
+        Job("PageViews", "browser", Kind.SHOP, [*python, f"{ROOT}/Tests/Page/views.py"]),
         job("PageSelfService", "Shop/self_service.py", binary, needs="KAFKA_HOME"),
         job("PageDayBook", "Page/day_book.py"),
         job("PageManaged", "Page/managed.py"),
