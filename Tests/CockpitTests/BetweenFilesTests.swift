@@ -127,7 +127,7 @@ extension TestShop.JSON {
         let overview = try shop.json("/v1/overview", part)
         #expect(overview.kpi("revenue").number("value") == 960)
         #expect(overview.kpi("churn_rate").number("value") == nil)
-        #expect(try shop.json("/v1/overview", whole).kpi("churn_rate").number("value") == 0.1077)
+        #expect(try shop.json("/v1/overview", whole).kpi("churn_rate").number("value") == 0.107692)
         let tiers = try shop.json("/v1/tiers", part)
         #expect(["from", "to"].map(tiers.object("moves_period").string) == ["2026-03-03", "2026-03-09"])
         #expect(tiers.objects("rungs").first?.number("left") == 14)
