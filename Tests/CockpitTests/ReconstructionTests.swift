@@ -227,6 +227,24 @@ import Testing
     }
 
     #if SLOW_TESTS
+    @Test(arguments: [true, false]) func lastYearIsNotRestatedFromRolledUpTotals(isImported: Bool) throws {
+        let shop = try Shop()
+        shop.cockpit.reconfigure { $0.fitsOnDemand = true }
+        shop.receive(orders(days: 700), atOnce: isImported)
+        shop.reconstruct()
+        try Breaks.noteImport(on: Self.today, in: shop.store)
+        for (parameters, isCompared) in [(["compare": "year"], isImported), ([:], true)] {
+            let overview = try shop.json("/v1/overview", parameters)
+            let ladder = overview.objects("ladders")[0]
+            #expect(ladder["restated"] as? Bool == true)
+            #expect((ladder.objects("rungs")[0].number("customers_before") != nil) == isCompared)
+            for id in ["best", "churn_rate"] {
+                let kpi = try #require(overview.objects("kpis").first { $0.string("id") == id })
+                #expect((kpi.number("previous") != nil) == isCompared, "\(id) \(parameters)")
+            }
+        }
+    }
+
     @Test func nothingIsComparedWithTheFirstDaysOfTheData() throws {
         for (days, isCompared) in [(Int64(390), false), (560, true)] {
             let shop = try Shop()

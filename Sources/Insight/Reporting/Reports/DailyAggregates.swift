@@ -192,6 +192,14 @@ package struct DailyAggregates {
         return (day - opening + 1) * 4 < min(aggregates.today - opening, 365)
     }
 
+    /// Returns true if a day's restated counts rest on rolled-up totals. A later day's windows may also touch such
+    /// totals, but it has at least half of the individual orders behind it.
+    func restsOnTotals(_ day: Int64, on index: Int) throws(DatabaseFailure) -> Bool {
+        let past = try source(index).restatement?.history.store.reconstruction()
+        guard let lastEstimate = past?.estimates[.rolledUpOrders] else { return false }
+        return day <= lastEstimate && day < aggregates.today - Int64(Limits.orderRetentionDays) / 2
+    }
+
     /// Returns whether some customer was already lost when `days` began. Before that, the history may be too short for
     /// anyone to count as lost, so the churn rate of these days is no basis for a comparison.
     package func hasLostCustomers(before days: DayRange) throws(DatabaseFailure) -> Bool {

@@ -39,7 +39,7 @@ package struct Overview {
         var values: [DayRange: Double]
         var condition: String?
         var link: Link?
-        /// Whether the comparison is withheld, because there was too little history at that time.
+        /// Whether the comparison is withheld, because too little is known of the orders before that time.
         var isFilling = false
         /// Whether a value that covers the whole period grows in proportion to its days.
         var isSum = true
@@ -86,8 +86,8 @@ package struct Overview {
         json.array("kpis") { for kpi in kpis { write(kpi, compared, series, to: json) } }
         var counts: [(before: HistoryStore.Counts?, atEnd: HistoryStore.Counts?)] = []
         for ladder in aggregates.ladders.indices {
-            let isFilling = try daily.isTooEarlyToCompare(compared.upperBound, on: ladder)
-            let before = isFilling ? nil : try daily.rungCounts(on: ladder, compared.upperBound)
+            let day = compared.upperBound
+            let before = try withholds(day, on: ladder) ? nil : daily.rungCounts(on: ladder, day)
             counts.append((before, try daily.rungCounts(on: ladder, daily.countingDay(period.days))))
         }
         json.objects("ladders", aggregates.rules.ladders.enumerated()) { index, ladder in
@@ -99,6 +99,11 @@ package struct Overview {
         aggregates.writeNonBuyers(to: json)
         let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(record).alerts
         json.array("alerts") { for alert in sourceAlerts + alerts { alert.write(to: json) } }
+    }
+
+    private func withholds(_ day: Int64, on ladder: Int) throws(DatabaseFailure) -> Bool {
+        if try daily.restsOnTotals(day, on: ladder) { return true }
+        return try daily.isTooEarlyToCompare(day, on: ladder)
     }
 
     private func write(
@@ -151,7 +156,7 @@ package struct Overview {
             kpis.append(
                 KPI(
                     id: "best", unit: .count, better: "up", at: at, values: best, condition: condition,
-                    isFilling: try daily.isTooEarlyToCompare(compared.upperBound, on: 0),
+                    isFilling: try withholds(compared.upperBound, on: 0),
                     members: period.isCurrent && members != best[period.days] ? members : nil,
                     expectedOn: try expected.comparisonOfTopRung()))
         }
@@ -166,13 +171,14 @@ package struct Overview {
             let known = ranges.filter { calendar.moveDays($0, of: period) == $0 }
             let rates = try daily.churnRates(known)
             let smallBase = try daily.smallChurnBase(period.days)
+            let restsOnTotals = try daily.restsOnTotals(compared.lowerBound - 1, on: lost.index)
             let hasRate = rates[period.days] != nil && smallBase == nil
             let expectedOn = try hasRate ? expected.comparisonOfChurn(lost) : expected.churnRate(lost)
             kpis.append(
                 KPI(
                     id: "churn_rate", unit: .share, better: "down", values: rates,
                     link: try known.contains(period.days) ? daily.link(lost.arrivals(in: period.days)) : nil,
-                    isFilling: try !daily.hasLostCustomers(before: compared), smallBase: smallBase,
+                    isFilling: try !daily.hasLostCustomers(before: compared) || restsOnTotals, smallBase: smallBase,
                     expectedOn: expectedOn))
         }
         let atRisk = try values { days throws(DatabaseFailure) in try daily.atRisk(daily.countingDay(days)) }
