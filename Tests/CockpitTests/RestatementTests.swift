@@ -180,14 +180,6 @@ extension TestShop {
         #expect(try cockpit.comparable(daily, on: old, since: today - 486).source(0).covers(old) == !hasKey)
     }
 
-    @Test func alertsReadOnlyTheSettledRecord() throws {
-        let cockpit = try TieredShop(isImported: false).edit(TieredShop.rules(high: "spend(365d) >= 3000")).cockpit
-        let record = try cockpit.settledRecord(DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history))
-        #expect(!record.isRestated(0) && record.source(0).days.lowerBound == today + 30)
-        let measured = try Alerts(record).readings.map(\.alert.id)
-        #expect(!measured.contains("left_best") && !measured.contains("churn"))
-    }
-
     @Test func aRestatedSecondLadderDoesNotRelabelTheFirst() throws {
         let cockpit = try TieredShop(isImported: true).open().cockpit
         let daily = try DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history)

@@ -18,7 +18,7 @@ extension Cockpit {
             history.hasSavedCounts(on: aggregates.today)
         else { return nil }
         let recorded = try DailyAggregates(aggregates, history)
-        guard let daily = try? settledRecord(recorded) else { return nil }
+        guard let daily = try? alertAggregates(recorded) else { return nil }
         let readings = try Alerts(daily).readings
         // A reconstruction of the earlier history may have begun, or even ended, during the queries.
         guard !reconstructor.isRunning, history.hasSavedCounts(on: aggregates.today) else { return nil }

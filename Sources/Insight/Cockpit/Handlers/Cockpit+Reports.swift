@@ -73,7 +73,7 @@ extension Cockpit {
             change?.names = displayNames(of: ids, daily.aggregates.rules, for: principal) ?? [:]
         }
         var overview = Overview(
-            daily: shown, record: try settledRecord(daily), period: period, comparison: comparison,
+            daily: shown, record: try alertAggregates(daily), period: period, comparison: comparison,
             heldBackRefit: options.heldBackRefit(), sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
             change: change)
         overview.guests = guests

@@ -1,4 +1,5 @@
 // Chooses one source for all of a report's figures about a ladder, so that the report compares like with like.
+import Analysis
 import History
 import Model
 import Reporting
@@ -49,9 +50,19 @@ extension Cockpit {
         return result
     }
 
-    /// Returns the record since each ladder settled from its last break. Alerts read it, because they mean real moves.
-    func settledRecord(_ daily: DailyAggregates) throws(Problem) -> DailyAggregates {
-        try comparable(daily, on: daily.aggregates.today...daily.aggregates.today, since: .max)
+    /// Adds the recent breaks of the ladders that alerts are about, and a source for the baseline before those breaks.
+    func alertAggregates(_ daily: DailyAggregates) throws(Problem) -> DailyAggregates {
+        let aggregates = daily.aggregates
+        guard let history = daily.history, !aggregates.days.hasArchive else { return daily }
+        let breaks = try Breaks(history.store, aggregates, AllShards(shards))
+        let first = aggregates.lastWholeDay - Alerts.lookbackDays
+        var result = daily
+        for ladder in breaks.rules.ladders.indices where ladder == 0 || ladder == breaks.rules.lostLadder {
+            let all = try readHistory { () throws(DatabaseFailure) in try breaks.disturbedDays(on: ladder) }
+            if all.contains(where: { $0.upperBound > first }) { result.disturbedDays[ladder] = all }
+        }
+        if result.disturbedDays.isEmpty { return daily }
+        return try comparable(result, on: aggregates.today...aggregates.today, since: first)
     }
 
     private func followsFromOrders(_ ladder: Int, _ rules: Ruleset) -> Bool {

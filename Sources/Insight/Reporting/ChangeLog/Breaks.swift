@@ -9,7 +9,7 @@ extension Ruleset {
     private static let marginSettlingDays: Int64 = 90
 
     /// A ladder may name earlier ones, unless it reads only clicks.
-    private func sources(deciding ladder: Int) -> [LadderSource] {
+    fileprivate func sources(deciding ladder: Int) -> [LadderSource] {
         ladders[(basis(of: ladder) == .buyers ? 0 : ladder)...ladder].map(\.source)
     }
 
@@ -77,8 +77,7 @@ package struct Breaks {
         if !changed.isEmpty { try store.setDailyValues(on: 0, changed) }
     }
 
-    /// Returns the comparable days between the breaks before and after `day`. An open end is `.min` or `.max`.
-    package func settledDays(on ladder: Int, around day: Int64) throws(DatabaseFailure) -> Range<Int64> {
+    private func days(on ladder: Int) throws(DatabaseFailure) -> [Int64] {
         let settlingDays = rules.settlingDays(of: ladder)
         var days = try editDays(on: ladder)
         days.append(contentsOf: try store.dailyValues(Breaks.breaksKey, from: .min, to: .max).keys)
@@ -86,6 +85,20 @@ package struct Breaks {
         if let jump = try store.lastJumpDay() { days.append(jump) }
         // Reconstructed days have no grace periods or margins.
         if settlingDays > 0, let past = try store.reconstruction() { days.append(past.lastDay + 1) }
+        return days
+    }
+
+    /// Returns the days from each break until the downgrades that it started have taken place.
+    package func disturbedDays(on ladder: Int) throws(DatabaseFailure) -> [DayRange] {
+        // A ladder's wait may begin when that of an earlier ladder ends. The extra day allows for the time of day.
+        let grace = rules.sources(deciding: ladder).reduce(0) { $0 + $1.grace }
+        let length = grace > 0 ? grace / CivilTime.millisecondsPerDay + 1 : 0
+        return try days(on: ladder).map { $0...$0 + length }
+    }
+
+    /// Returns the comparable days between the breaks before and after `day`. An open end is `.min` or `.max`.
+    package func settledDays(on ladder: Int, around day: Int64) throws(DatabaseFailure) -> Range<Int64> {
+        let (days, settlingDays) = (try days(on: ladder), rules.settlingDays(of: ladder))
         let end: Int64 = days.filter { $0 > day }.min() ?? .max
         guard let previous = days.filter({ $0 <= day }).max() else { return Int64.min..<end }
         return min(previous + settlingDays, end)..<end

@@ -92,6 +92,7 @@ package struct Alerts {
     /// The past weeks that form the baseline, and how many of them must have data.
     static let (weeks, minWeeks): (ClosedRange<Int64>, Int) = (1...8, 4)
     private static let churnDays: Int64 = 30
+    package static let lookbackDays = churnDays + 7 * weeks.upperBound
     /// The maximum number of rungs or regions that the overview lists for one alert.
     private static let maxGroups = 3
 
@@ -124,11 +125,6 @@ package struct Alerts {
     /// Returns the periods whose values form the baseline for `days`.
     static func baselinePeriods(for days: DayRange) -> [DayRange] { weeks.map { days.earlier(by: 7 * $0) } }
 
-    private static func baseline(for days: DayRange, _ values: [DayRange: Double]) -> Double? {
-        let known = baselinePeriods(for: days).compactMap { values[$0] }
-        return known.count >= minWeeks ? median(known) : nil
-    }
-
     /// Returns an alert saying that a newly fitted model was held back because `share` of the customers would change
     /// segment. Returns an empty array if `share` is nil.
     static func heldBackRefit(_ share: Double?) -> [Alert] {
@@ -156,21 +152,29 @@ package struct Alerts {
         let rules = daily.aggregates.rules
         var alert = Alert(id: "left_best", severity: .high, value: 0)
         guard let top = TopRung(rules) else { return readings.append(Reading(alert: alert)) }
-        guard let history = daily.source(0).log, try history.isComparable(on: 0, rules) else { return }
+        guard try daily.history?.isComparable(on: 0, rules) == true else { return }
+        let week = DayRange(length: 7, until: daily.aggregates.lastWholeDay)
+        let (days, periods) = (try daily.calendar.wholeFiles(week), try AlertPeriods(daily, on: 0))
         // A file brings all the moves of its days at once, so the earlier weeks are scaled to as many days.
-        let (week, calendar) = (DayRange(length: 7, until: daily.aggregates.lastWholeDay), try daily.sourceCalendar(0))
-        let (days, weeks) = (calendar.wholeFiles(week), [week] + observed.baselinePeriods(for: week))
-        let covered = weeks.map(calendar.wholeFiles).filter(daily.source(0).covers)
-        let found = try history.count(.departures(from: top), in: covered, rules.zone)
-        var counts: [DayRange: Double] = [:]
-        for week in weeks {
-            let whole = calendar.wholeFiles(week)
-            counts[week] = found[whole].map { Double($0 * days.length) / Double(whole.length) }
+        func departures(_ past: DailyAggregates, _ weeks: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
+            let (source, calendar) = (past.source(0), try past.sourceCalendar(0))
+            let covered = weeks.map(calendar.wholeFiles).filter(source.covers)
+            let found = try source.log?.count(.departures(from: top), in: covered, rules.zone) ?? [:]
+            var counts: [DayRange: Double] = [:]
+            for week in weeks {
+                let whole = calendar.wholeFiles(week)
+                counts[week] = found[whole].map { Double($0 * days.length) / Double(whole.length) }
+            }
+            return counts
         }
-        guard let value = counts[week], let baseline = Alerts.baseline(for: week, counts) else { return }
+        // An empty reading resolves an open alert, which repeated breaks would otherwise keep open.
+        if periods.hasMovesOfBreak(week) { return readings.append(Reading(alert: alert)) }
+        guard let value = try departures(periods.record, [week])[week],
+            let baseline = try periods.baseline(for: week, departures)
+        else { return }
         (alert.since, alert.value, alert.baseline) = (days.lowerBound, value, baseline)
         (alert.ladder, alert.rung) = (top.ladder, top.name)
-        alert.link = try daily.link(
+        alert.link = try periods.record.link(
             MovementQuery(span: .range(days), ladder: top.ladder, from: .rung(top.name), to: []))
         readings.append(Reading(alert: alert, isUnusual: Alerts.isSignificantlyHigher(value, than: baseline)))
     }
@@ -178,13 +182,18 @@ package struct Alerts {
     private mutating func addChurn(_ daily: DailyAggregates) throws(DatabaseFailure) {
         let aggregates = daily.aggregates
         let days = DayRange(length: Alerts.churnDays, until: aggregates.lastWholeDay)
-        let rates = try daily.churnRates([days] + observed.baselinePeriods(for: days))
         var alert = Alert(id: "churn", severity: .high, value: 0, isShare: true)
         guard let lost = LostRungs(aggregates.rules) else { return readings.append(Reading(alert: alert)) }
-        guard let value = rates[days], let baseline = Alerts.baseline(for: days, rates) else { return }
+        let periods = try AlertPeriods(daily, on: lost.index)
+        // During the grace period, new rules already decide whether a waiting customer becomes lost.
+        if periods.isDisturbed(days) { return readings.append(Reading(alert: alert)) }
+        let baseline = try periods.baseline(for: days) { past, earlier throws(DatabaseFailure) in
+            try past.churnRates(earlier)
+        }
+        guard let value = try periods.record.churnRates([days])[days], let baseline else { return }
         (alert.since, alert.value, alert.baseline) = (days.lowerBound, value, baseline)
-        alert.link = try daily.link(lost.arrivals(in: days))
-        let hasLost = try daily.hasLostCustomers(before: days)
+        alert.link = try periods.record.link(lost.arrivals(in: days))
+        let hasLost = try periods.record.hasLostCustomers(before: days)
         let standardDeviation = (baseline * (1 - baseline) / Double(max(1, aggregates.counted(on: lost.index))))
             .squareRoot()
         readings.append(

@@ -23,6 +23,8 @@ package struct DailyAggregates {
     package var archivedLadders: Set<Int> = []
     /// The source of each ladder's past, by the ladder's index. The default is the whole record.
     package var sources: [Int: RungSource] = [:]
+    /// For the alerts: each ladder's recent breaks, each with its grace period.
+    package var disturbedDays: [Int: [DayRange]] = [:]
 
     package init(_ aggregates: CustomerAggregates, _ history: HistoryQueries?) throws(DatabaseFailure) {
         (self.aggregates, self.history) = (aggregates, history)
