@@ -167,6 +167,19 @@ import Testing
         #expect(!shop.cockpit.reconstructor.isRunning)
     }
 
+    @Test(arguments: [true, false]) func anImportWhileTheCockpitWasStoppedIsABreak(imports: Bool) throws {
+        let shop = try Shop()
+        shop.receive(orders(days: 300), atOnce: true)
+        try shop.store.fillInRungCounts(
+            "tier", backTo: Self.today - 3, from: Self.today, shop.counts, endOf: ZoneTable.utc.end)
+        shop.reconstruct()
+        if imports { shop.receive(orders(days: 300, customers: 200..<260), atOnce: true) }
+        let restarted = Reconstructor(shop.cockpit.shards)
+        for _ in 0..<2 { restarted.check(shop.history) }
+        let breaks = try shop.store.dailyValues(HistoryStore.breaksKey, from: .min, to: .max)
+        #expect(Array(breaks.keys) == (imports ? [Self.today] : []))
+    }
+
     @Test func daysThatTheStateNoLongerKnowsSurviveAnotherReconstruction() throws {
         let (first, shop) = (orders(days: 600), try Shop())
         let (start, oldDay) = (Self.now - 150 * Self.day, Self.today - 500)

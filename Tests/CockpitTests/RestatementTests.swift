@@ -5,6 +5,7 @@ import History
 import Model
 import Rules
 import ShopSupport
+import Synchronization
 import TestSupport
 import Testing
 
@@ -178,6 +179,21 @@ extension TestShop {
         let (recent, old): (DayRange, DayRange) = ((today - 120)...(today - 91), (today - 485)...(today - 456))
         #expect(try cockpit.comparable(daily, on: recent, since: today - 486, waits: true).isRestated(0) == hasKey)
         #expect(try cockpit.comparable(daily, on: old, since: today - 486).source(0).covers(old) == !hasKey)
+    }
+
+    @Test func anErasureDropsTheRestatement() throws {
+        let (cockpit, topic) = (try TieredShop(isImported: true).open().cockpit, ErasedTopicStub())
+        topic.isReachable.store(true, ordering: .relaxed)
+        let erased = ErasedIDs(topic: "erased", zone: .utc) { topic }
+        func restatementID() throws -> UInt64 {
+            try erased.refresh()
+            cockpit.restater.forget(after: erased)
+            return try #require(try cockpit.restatement(under: TieredShop.rules().ruleset(), waits: true)).id
+        }
+        let first = try restatementID()
+        #expect(try restatementID() == first)
+        topic.erase(Array("k0".utf8))
+        #expect(try restatementID() != first)
     }
 
     @Test func aRestatedSecondLadderDoesNotRelabelTheFirst() throws {

@@ -13,7 +13,7 @@ import Worker
 @testable import Intake
 
 /// An in-memory topic of erased ids.
-private final class ErasedTopicStub: LogReader, Sendable {
+final class ErasedTopicStub: LogReader, Sendable {
     private let state = Mutex((list: ErasedList(), records: [ErasedList.Record]()))
     let isReachable = Atomic(false)
 
