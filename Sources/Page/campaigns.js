@@ -64,7 +64,8 @@ function entryDates({ first_entry_at: first, last_entry_at: last }) {
 /** @type {(campaign: Campaign) => ?HTMLElement} While customers still enter, a verdict has only an earliest date. */
 function dueDate(campaign) {
   const { next_result_at: next, last_result_at: last, selection } = campaign;
-  if (!next) return null;
+  const hasVerdict = campaign.measured && campaign.verdict && verdictOf(campaign) !== 'too_early';
+  if (!next || hasVerdict) return null;
   if (Date.parse(next) <= (knownUntil ? Date.parse(knownUntil) : Date.now())) return h('p', {}, t('campaign.measuring'));
   const due = (key, time) => h('p', {}, paragraph(t(key, { day: day(time) }), knownUntil && t('campaign.next.file')));
   if (verdictOf(campaign) !== 'too_early' || campaign.measured) return due('campaign.next', next);

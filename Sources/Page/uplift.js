@@ -52,8 +52,9 @@ function estimate(arm, measure) {
   return [format(value), h('small', {}, low === null ? t('uplift.unbounded') : t('uplift.range', { a: format(low), b: format(high) }))];
 }
 
-/** @type {(x: number) => Array} */
-const shareBar = x => [meter(x), pct(x, 1)];
+/** @type {(group: Object) => *} It names its base, because the columns beside it also count unmeasured customers. */
+const conversion = ({ conversion: share, measured: n, entered }) =>
+  orDash(share, x => [meter(x), pct(x, 1), n < entered && h('small', {}, t('group.base', { n }))]);
 
 /** @type {(arm: Arm, campaign: Campaign) => *} A profit that may be chance is not shown as a number. */
 function result(arm, campaign) {
@@ -85,7 +86,7 @@ export function groupsTable(campaign) {
   const columns = [
     { head: t('group.name'), cell: group => groupName(campaign, group) },
     count('entered'),
-    measured ? column('conversion', group => orDash(group.conversion, shareBar)) : count('delivered'),
+    measured ? { ...column('conversion', conversion), class: 'ranged' } : count('delivered'),
     hasResult
       ? column('profit', group => (group === baseline ? '' : result(group, campaign)))
       : { ...column('orders', group => ordersSoFar(campaign, group)), class: 'ranged' },

@@ -114,6 +114,20 @@ def own_campaigns_show_orders_and_the_date_of_the_verdict(place: Place) -> None:
             sound(visit, f"campaigns-first-day-{language}")
 
 
+def own_campaigns_name_the_base_of_the_conversion(place: Place) -> None:
+    """Only some customers are measured. A card with a verdict promises no further result."""
+    holdout = group("holdout", 100)
+    arms = [arm(group("action", 100), holdout, verdict="inconclusive") | {"entered": 133, "measured": 109}]
+    arms[0]["conversion"] = 26 / 109
+    judged = {"verdict": "inconclusive", "measured": 209, "next_result_at": "2099-04-01T04:00:00Z"}
+    sale = campaign("sale", "one_off", holdout, arms) | judged
+    with Visit(place, width=390) as visit:
+        alter(visit, "campaigns", lambda answer: answer.update(campaigns=[sale]))
+        expect_text(visit.open("campaigns", ".campaign"), card("sale"), "23.9%\nof 109 measured")
+        expect("2099" not in visit.text(), "a card with a verdict has a due date")
+        visit.fits()
+
+
 def own_campaigns_without_a_result(place: Place) -> None:
     """The view says how to start, claims nothing too early, and survives a reach that fails."""
 
