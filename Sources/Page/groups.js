@@ -25,10 +25,10 @@ function averages({ customers, spend, orders, recency }) {
     orders: t('n.orders', { n: num(orders / customers, 1) }),
     x: money(spend / customers),
   };
-  return small(t('groups.averages', figures));
+  return h('p', {}, t('groups.averages', figures));
 }
 
-/** @type {(group: Group, index: number, revenue: number) => HTMLElement} Only its rule is true of every member, so that leads. */
+/** @type {(group: Group, index: number, revenue: number) => HTMLElement} The averages lead, because a rule's first case may be rare. */
 function groupRow(group, index, revenue) {
   const { where, customers, spend } = group,
     saved = segments.find(segment => segment.where === where),
@@ -39,8 +39,8 @@ function groupRow(group, index, revenue) {
   return h(
     'li',
     { class: 'proposed' },
-    h('div', {}, title, h('p', { class: 'sentence' }, inWords(where))),
-    h('div', {}, size, share, averages(group)),
+    h('div', {}, title, averages(group), h('p', { class: 'sentence' }, inWords(where))),
+    h('div', {}, size, share),
     saved ? small(t('groups.saved')) : saveButton(where),
   );
 }

@@ -79,12 +79,12 @@ def own_segment_sent_without_a_confirmation(place: Place) -> None:
 
 
 def own_groups_can_be_told_apart(place: Place) -> None:
-    """A proposed group has its rule right under its number, and each case of a saved group has its own line."""
+    """A proposed group has its averages and then its rule, and each case of a saved group has its own line."""
     draw = """sums => import('/groups.js').then(({ default: view }) => {
       const groups = sums.map(
         ([orders, recency, spend]) => ({ where: 'recency > 4', customers: 1, orders, recency, spend }));
       const titles = view.render({ method: 'kmeans', groups, revenue: 0 }).querySelectorAll('h2');
-      return [...titles].map(title => `${title.textContent}: ${title.nextSibling.textContent}`);
+      return [...titles].map(title => [...title.parentNode.children].map(e => e.textContent.split(':')[0]).join(': '));
     })"""
     rule = "recency > 9 && orders_total > 2 || recency > 50 && spend_total > 5"
     with Visit(place) as visit:
@@ -94,5 +94,5 @@ def own_groups_can_be_told_apart(place: Place) -> None:
         visit.picture("saved-group")
         drawn = visit.page.evaluate(draw, [[20, 5, 900], [1, 300, 50], [1, 400, 60]])
         titles = [title.replace("\u00a0", " ") for title in drawn]
-        wanted = [f"Group {number}: No order for over 4 days" for number in (1, 2, 3)]
+        wanted = [f"Group {number}: On average: No order for over 4 days" for number in (1, 2, 3)]
         expect(titles == wanted, f"the groups are {titles}")
