@@ -363,10 +363,12 @@ export default {
     const isFirst = own => !address().q.edit && own.some(rule => isJustChanged(x.edits, rule)),
       [first, rest] = [[], []],
       add = (own, node) => (isFirst(own) ? first : rest).push(node);
-    if (main) add([{ ladder: main.name }], card({ title: ladderName(main.name) }, rungs(main)));
-    const warningList = list(warnings, w => h('span', { class: w.severity }, warningName(w.warning)));
+    const ranked = main?.rungs.some(r => r.expression?.includes('percentile(')) && t('rules.ranked');
+    if (main) add([{ ladder: main.name }], card({ title: ladderName(main.name), note: ranked }, rungs(main)));
+    const warningList = list(warnings, w => h('span', { class: w.severity }, warningName(w.warning))),
+      overlap = warnings.length > 1 && t('rules.overlap');
     if (warnings.length)
-      rest.push(isEditing && main ? folded(t('warnings'), warnings, warningList) : card({ title: t('warnings') }, warningList));
+      rest.push(isEditing && main ? folded(t('warnings'), warnings, warningList) : card({ title: t('warnings'), note: overlap }, warningList));
     if (tags.length) add(tags, folded(t('tags'), tags, list(tags, tag => tagName(tag.tag)), 'tag-rules'));
     for (const l of more) {
       const own = rules.filter(r => r.ladder === l.name),

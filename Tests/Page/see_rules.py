@@ -111,7 +111,7 @@ def own_words_of_rules_have_todays_values(place: Place) -> None:
         HIGH_VALUE: "The top 20% by yearly spend: over ¥1,993",
         lost: "No order for at least 113 days, and either only one order or no activity for over 9 days",
         late: "Later than usual for them (for a monthly buyer, over 36 days without an order)"
-        " and now at least 75% less likely to order again",
+        " and now at least 75% less likely to order again than just after their last order",
         '!ordered_since("cart") && 3 * orders(90d, hour >= 18) >= 2 * orders(90d)': (
             'no order since the last "Add to cart"'
             " and in at least 2 of every 3 orders of the last 90 days, the hour is at least 18"
@@ -184,12 +184,21 @@ def own_words_of_a_warning_name_every_case(place: Place) -> None:
         alter(visit, "rules", lambda rules: rules["ladders"][0]["rungs"][0].update(expression=rule))
         words = " ".join(visit.open("rules").text(".sentence").split())
         others = "or no order for over 200 days or no activity for over 300 days"
-        expect(words == f"Later than usual for them and at least 6 orders in total {others}", words)
+        late = "Later than usual for them (for a monthly buyer, over 36 days without an order)"
+        expect(words == f"{late} and at least 6 orders in total {others}", words)
         fields = open_editor(visit)
         expect([one.input_value() for one in fields.all()] == ["36", "6", "200", "300"], "a case has no fields")
         fields.first.fill("63")
         source = visit.page.locator("textarea").first.input_value()
         expect(source == rule.replace("1.1", "2"), f"the rule is {source}")
+
+
+def own_words_say_who_is_counted(place: Place) -> None:
+    """A ranking leaves out old customers, and the warnings overlap."""
+    rule = "spend(365d) > percentile(spend(365d), 80)"
+    with Visit(place) as visit:
+        alter(visit, "rules", lambda rules: rules["ladders"][0]["rungs"][0].update(expression=rule))
+        expect_text(visit.open("rules"), "main", "who bought in the last year", "can have several warnings")
 
 
 def own_words_for_a_refit(place: Place) -> None:
