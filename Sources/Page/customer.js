@@ -130,7 +130,7 @@ function title(c, ladder) {
   // There is no downgrade to rule out for a customer on the worst rung.
   if (ordered(ladder).at(-1) === c[ladder]) return tier;
   return next
-    ? rich('customer.falls', { tier, day: day(next.at), to: rungName(ladder, next.to) })
+    ? rich('customer.falls', { tier, day: day(next.at, true), to: rungName(ladder, next.to) })
     : rich('customer.stands', { tier });
 }
 

@@ -58,7 +58,7 @@ function header({ total, sum }, q) {
     portrait = href('portraits', { ...q, sort: null, page: null });
   return heading(
     t('n.customers', { n: total }),
-    [sum !== null && t('customers.sum', { n: days(), x: money(sum) }), segmentDescription(segment)],
+    [sum !== null && total > 1 && t('customers.sum', { n: days(), x: money(sum) }), segmentDescription(segment)],
     total > 0 && [
       campaignActions(selection),
       may('export') && exportActions('customers.csv', selection, total),

@@ -1,6 +1,6 @@
 // Says where the figures come from and how fresh they are: in the top bar, and in a banner if something is wrong.
 import { href, isDemo, isFiles, knownUntil, session } from './api.js';
-import { h, t, icon, clock, day, isPresent } from './ui.js';
+import { h, t, icon, clock, day, isPresent, DAY } from './ui.js';
 
 const asOf = (time, words) => h('time', { datetime: time }, t('fresh.at', { time: words }));
 
@@ -23,6 +23,7 @@ function fileBadge() {
 export function showFreshness(answer, { isKnown, isLost, refresh }) {
   const { as_of: time, shards } = answer ?? {},
     isBehind = !isFiles() && shards?.stale.length > 0,
+    isSimulating = isDemo() && Date.now() - Date.parse(time) > DAY,
     isOld = isLost || isBehind,
     incomplete = answer?.incomplete_customers || answer?.filter?.incomplete_customers,
     when = time && (isPresent(time) ? clock(time) : `${day(time)} ${clock(time)}`),
@@ -45,6 +46,7 @@ export function showFreshness(answer, { isKnown, isLost, refresh }) {
   const banners = [
     time && isLost && say(t('lost.title', { time: when }), t('lost.text')),
     time && !isLost && isBehind && say(t('stale.title'), t('stale.text')),
+    !isLost && isSimulating && say(t('simulating.title'), t('simulating.text')),
     shards?.answering < shards?.all && say(t('partial.title', { a: shards.answering, n: shards.all }), t('partial.text')),
     incomplete > 0 && say(t('incomplete.title'), t('incomplete.text', { n: incomplete })),
     refresh && say(t('new.title'), '', h('button', { type: 'button', class: 'text', onclick: refresh }, t('new.show'))),

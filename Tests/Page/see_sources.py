@@ -92,6 +92,17 @@ def own_files_show_their_reading(place: Place) -> None:
             visit.quiet()
 
 
+def own_the_demo_says_to_wait(place: Place) -> None:
+    """The banner stays only until the simulation has reached today."""
+    show = """days => import('/freshness.js').then(({ showFreshness }) => {
+      showFreshness({ as_of: new Date(Date.now() - days * 86400000).toISOString() }, { isKnown: true });
+      return document.getElementById('banner').textContent.includes('still simulating');
+    })"""
+    with Visit(place, state="demo") as visit:
+        page = visit.open("campaigns").page
+        expect([page.evaluate(show, days) for days in (60, 0)] == [True, False], "the banner ignores the demo's date")
+
+
 def own_the_demo(place: Place) -> None:
     """Only the demo says that its rejected records are intended."""
     with Visit(place, state="demo") as visit:
