@@ -151,7 +151,7 @@ def own_a_tier_says_what_else_decides(place: Place) -> None:
             visit.open("rules", ".rules"), ".rules > li:nth-child(2)",
             "Under 70 days since the last order (unless they qualify for High value)",
             "including 483 who no longer qualify")
-        expect_text(visit, ".kept", "grace period of 30 days", "182 downgrades are pending", "their tier: 300 today")
+        expect_text(visit, ".kept", "grace period of 30 days", "182 downgrades are pending", "applies to 300 customers")
         visit.page.click(".about > summary")
         expect_text(
             visit, ".about", "Kept in Potential without qualifying: 300 who are at most 25% past a threshold;",
