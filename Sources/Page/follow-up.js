@@ -58,9 +58,10 @@ function lastSeen({ last_event: seen, last_order: order }, now) {
 // Records a call for all colleagues.
 async function tick(row) {
   try {
-    const [call] = (await writeCall({ id: row.customer_id }, { done: true })).calls;
+    const [call] = (await writeCall({ id: row.customer_id, keep_call_back: 1 }, { done: true })).calls;
     const undo = [t('undo'), () => removeCall(row, call)];
-    note(t('done.said', { id: titleOf(row) }), [t('outcome.add'), () => editOutcome(row, call)], undo);
+    const words = call.until ? t('later.kept', { day: dated(call.until) }) : t('done.said', { id: titleOf(row) });
+    note(words, [t('outcome.add'), () => editOutcome(row, call)], undo);
   } catch (error) {
     note(addressAdvice(error.problem) ?? t('done.failed', { id: titleOf(row) }));
   }

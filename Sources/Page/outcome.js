@@ -59,6 +59,9 @@ const dateField = (label, attributes) =>
 /** @type {(note?: ?string) => HTMLElement} */
 const noteField = note => field('note', t('outcome.note'), h('textarea', { id: 'dialog-note', name: 'note' }, note));
 
+/** @type {(seen: ?string) => (number | undefined)} A flag that asks the server to keep what the view did not show. */
+const unless = seen => (seen ? undefined : 1);
+
 /** @type {(id: string, values: Object<string, string>, old?: Call) => Promise<void>} */
 async function save(id, { outcome, until, note }, old = {}) {
   const text = note.trim(),
@@ -72,8 +75,9 @@ async function save(id, { outcome, until, note }, old = {}) {
     note: text || undefined,
     previous_note: old.at && (old.note ?? ''),
   };
-  const { returns_on: returns } = await writeCall({ id, replaces: old.at }, call);
-  if (returns) confirm(t('later.returns', { day: dated(returns) }));
+  const { returns_on: returns, calls } = await writeCall({ id, replaces: old.at, keep_call_back: unless(old.until) }, call),
+    wasKept = call.done && calls?.find(each => !each.note_only)?.until;
+  if (returns) confirm(t(wasKept ? 'later.kept' : 'later.returns', { day: dated(returns) }));
   renew();
 }
 
@@ -84,8 +88,9 @@ export function putOff(row) {
   openDialog({ title, text: t('later.note'), action: t('save'), fields }, values => save(row.customer_id, values));
 }
 
-/** @type {(row: Object, call: Call, mayCallBack?: boolean) => void} Changes `call`, or adds it if it has no time. */
-export function editOutcome(row, { at, outcome, note, until }, mayCallBack = true) {
+/** @type {(row: Object, call: Call, history?: CallHistory) => void} Changes `call`, or adds it if it has no time. */
+export function editOutcome(row, { at, outcome, note, until }, history = {}) {
+  const { may_call_back: mayCallBack = true, returns_on: seenDay = until } = history;
   const options = [
     ['', t('outcome.none')],
     ...[...OUTCOMES, ...(at ? [] : [NOTE_ONLY])].map(name => [name, t(`outcome.${name}`)]),
@@ -96,17 +101,18 @@ export function editOutcome(row, { at, outcome, note, until }, mayCallBack = tru
     mayCallBack && dateField(t('outcome.again'), { value: until }),
   ];
   const title = t('outcome.title', { id: titleOf(row) });
-  openDialog({ title, action: t('save'), fields }, values => save(row.customer_id, values, { at, note }));
+  openDialog({ title, action: t('save'), fields }, values => save(row.customer_id, values, { at, note, until: seenDay }));
 }
 
 /** @type {(row: Object, call: Call) => void} It asks first if a note would be lost. */
-export function removeCall(row, { at, note }) {
+export function removeCall(row, { at, by, note, until }) {
   const remove = async () => {
-    // If a colleague has added a note meanwhile, the server refuses, and the refreshed view shows the note.
-    await writeCall({ id: row.customer_id, at, keep_note: note ? undefined : 1 }, undefined, 'DELETE').finally(renew);
+    // If a colleague has added a note or a call-back meanwhile, the server refuses, and the refreshed view shows it.
+    const query = { id: row.customer_id, at, keep_note: unless(note), keep_call_back: unless(until) };
+    await writeCall(query, undefined, 'DELETE').finally(renew);
     confirm(t('done.removed', { id: titleOf(row) }));
   };
-  if (note) openDialog({ title: t('outcome.delete'), text: note, action: t('delete') }, remove);
+  if (note) openDialog({ title: t('outcome.delete'), text: by ? by + t('colon') + note : note, action: t('delete') }, remove);
   else remove().catch(error => confirm(addressAdvice(error.problem) ?? t('done.failed', { id: titleOf(row) })));
 }
 
@@ -132,7 +138,7 @@ export function callWords(call, row) {
 
 /** @type {(row: Object, history: ?CallHistory) => ?HTMLElement} */
 export function recordButton(row, history) {
-  const onclick = () => editOutcome(row, { outcome: 'reached' }, history.may_call_back);
+  const onclick = () => editOutcome(row, { outcome: 'reached' }, history);
   return history && mayRecord() ? callButton(row.customer_id, { onclick }, t('calls.record')) : null;
 }
 
@@ -141,12 +147,13 @@ export function callsCard(row, history) {
   if (!history?.calls.length) return null;
   const line = call => {
     const label = t('delete') + t('aside', { x: day(call.at) }),
+      isCancelled = call.until >= inDays(1) && call.until !== history.returns_on,
       remove = { class: 'quiet square', 'aria-label': label, onclick: () => removeCall(row, call) };
     return h(
       'li',
       {},
       h('time', {}, day(call.at)),
-      h('div', {}, callWords(call)),
+      h('div', {}, callWords(call), isCancelled && h('p', {}, t('later.cancelled'))),
       mayRecord() && callButton(row.customer_id, remove, icon('close', 14)),
     );
   };

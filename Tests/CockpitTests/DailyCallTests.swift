@@ -276,6 +276,22 @@ import Worker
         #expect(try shop.json("/v1/calls", ["id": "late"]).objects("calls").last?.string("until") == until)
     }
 
+    @Test(arguments: [true, false]) func onlyAUserWhoSawACallBackCancelsIt(isCorrection: Bool) throws {
+        let (at, until) = (try save(#""done":true"#, as: "mei"), dayText(today + 5))
+        try save(#""done":false,"until":"\#(until)""#, as: "mei", replacing: at)
+        var undo = HTTPRequest("/v1/calls", ["id": "late", "at": at, "keep_call_back": "1"])
+        undo.method = "DELETE"
+        #expect(shop.cockpit.handle(undo).status == 409)
+
+        var unseen = ["id": "late", "keep_call_back": "1"]
+        if isCorrection { unseen["replaces"] = at }
+        let history = try shop.json("/v1/calls", unseen, post: #"{"done":true,"note":"b"}"#)
+        #expect(history.string("returns_on") == until)
+        #expect(try signedNotes() == [":b", "mei:"])
+        try record("late")
+        #expect(try ids("done") == ["late"])
+    }
+
     @Test func aSecondAccountDoesNotTakeTheDateOfALaterNote() throws {
         try called("late", daysAgo: 20, .reached)
         try save(#""done":false,"note":"a""#, as: "al")

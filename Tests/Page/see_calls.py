@@ -114,6 +114,23 @@ def own_calls_dialogs_name_the_customer(place: Place) -> None:
         page.unroute_all(behavior="ignoreErrors")
 
 
+def own_calls_keep_an_unseen_call_back(place: Place) -> None:
+    """The user learns of a call-back that was planned meanwhile, and whose note an undo would delete."""
+    history = {"returns_on": "2040-01-05", "calls": [{"until": "2040-01-05"}]}
+    with Visit(place) as visit:
+        change_rows(visit, [{"urgency": None, "done": {"at": instant(NOW), "by": "Mei", "note": "away"}}])
+        page = visit.open("follow-up").page
+        page.route("**/v1/calls?id=*keep_call_back=1*", lambda route: route.fulfill(json=history))
+        page.click(".tick.on")
+        expect_text(visit, "dialog[open]", "Mei: away")
+        page.keyboard.press("Escape")
+        page.click("tbody button.text")
+        page.get_by_role("button", name="Save").click()
+        page.wait_for_selector("#note:has-text('planned a call-back for Jan 5, 2040')")
+        page.wait_for_load_state("networkidle")
+        page.unroute_all(behavior="ignoreErrors")
+
+
 def own_calls_are_written_once(place: Place) -> None:
     """A slow server gets one request for two taps. The button that deletes an entry says so."""
     later = {"urgency": None, "put_off": {"until": "2040-01-02", "at": instant(NOW)}}

@@ -18,8 +18,13 @@ extension Cockpit {
     }
 
     private func storeCall(of id: String, _ request: HTTPRequest, by user: String?) throws(Problem) {
-        let (store, body) = (try requireFollowUpStore(), try MarkRequest(request.body))
+        let store = try requireFollowUpStore()
+        var body = try MarkRequest(request.body)
         let history = try callHistory(of: id)
+        // Only a user who has seen a call-back may cancel it, so this call takes its day over.
+        if try hasFlag("keep_call_back", request), body.isDone, let day = history.plannedDay {
+            (body.isDone, body.until) = (false, day)
+        }
         let replaced = request.parameters["replaces"] == nil ? nil : try call(named: "replaces", request, in: history)
         if body.until != nil && !history.mayCallBack {
             throw Problem(
@@ -49,18 +54,25 @@ extension Cockpit {
     }
 
     func deleteCall(of id: String, _ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        let (store, keepNote) = (try requireFollowUpStore(), request.parameters["keep_note"])
-        if let keepNote, keepNote != "1" {
-            throw .invalidParameter("keep_note", keepNote, "expected 1")
-        }
+        let store = try requireFollowUpStore()
+        let (keepsNote, keepsCallBack) = (try hasFlag("keep_note", request), try hasFlag("keep_call_back", request))
         try markChanges.withLock { _ throws(Problem) in
             let entry = try call(named: "at", request, in: callHistory(of: id))
-            if keepNote != nil && entry.mark.note != nil {
+            if keepsCallBack && entry.mark.putOffUntil != nil {
+                throw Problem(409, "the entry has a call-back", "somebody may have added it meanwhile")
+            }
+            if keepsNote && entry.mark.note != nil {
                 throw Problem(409, "the entry has a note", "somebody may have added it meanwhile")
             }
             try changeMarks { () throws(DatabaseFailure) in try store.remove(entry.mark, of: entry.id) }
         }
         return try calls(of: id, principal)
+    }
+
+    private func hasFlag(_ name: String, _ request: HTTPRequest) throws(Problem) -> Bool {
+        guard let value = request.parameters[name] else { return false }
+        guard value == "1" else { throw .invalidParameter(name, value, "expected 1") }
+        return true
     }
 
     private func call(named parameter: String, _ request: HTTPRequest, in history: CallHistory) throws(Problem)

@@ -14,6 +14,8 @@ package struct CallHistory: Sendable {
     package let today: Int64
     /// Whether a call list would bring the customer back on a chosen day.
     package let mayCallBack: Bool
+    /// The future day for which a user has planned a call-back, if that plan still holds.
+    package let plannedDay: Int64?
     private let returnsOn: Int64?
 
     package init(of ordinal: Int, _ entries: FollowUpEntries) {
@@ -29,6 +31,7 @@ package struct CallHistory: Sendable {
             && entries.yearlySpend(ifEligible: ordinal) != nil
         let entry = mayCallBack ? entries.call(ordinal)?.entry : nil
         returnsOn = entry?.status == .putOff ? entry?.callBackDay : nil
+        plannedDay = returnsOn == nil ? nil : calls.all.last?.mark.putOffUntil
     }
 
     package func write(showsNotes: Bool, to json: JSONWriter) {
