@@ -59,7 +59,8 @@ def own_campaigns_say_what_pays(place: Place) -> None:
             visit.answered(view)
         expect(visit.text("h1") == '"win_back" is profitable', f"the headline is {visit.text('h1')}")
         expect_text(visit, ".lead", "¥20,000 extra", '"Autumn gift" costs more', '"birthday" is broken')
-        expect_text(visit, f"{card('win_back')} .brief", "No message\t2,400\t\n20%", "30%\t+¥20,000", "Inconclusive")
+        coupon = "30%\nof 4,000 measured\n\t+¥20,000"
+        expect_text(visit, f"{card('win_back')} .brief", "No message\t2,400\t\n20%", coupon, "Inconclusive")
         expect("ROI" not in visit.text(), "the details are in the open")
         for summary in visit.page.locator(".campaign .card-body > details > summary").all():
             summary.click()
