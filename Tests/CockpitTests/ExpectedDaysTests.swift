@@ -33,9 +33,9 @@ import Testing
         #expect(days["best"] == "2026-04-16")
     }
 
-    /// The orders begin on 16 January, so February is the first whole month. March has its first whole day on the 2nd.
-    @Test func aMonthIsComparedWithTheFirstWholeMonth() throws {
-        #expect(try expectedDays(age: 40, ["period": "month"])["revenue"] == "2026-03-02")
+    /// The orders begin on 16 January, so February will never have a whole month before it.
+    @Test func nothingIsPromisedForADayAfterTheChosenMonth() throws {
+        #expect(try expectedDays(age: 40, ["period": "month"]).isEmpty)
     }
 
     @Test func theChurnRateComesAfterTwoPeriods() throws {

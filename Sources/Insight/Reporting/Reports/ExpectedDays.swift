@@ -65,7 +65,7 @@ struct ExpectedDays {
     {
         guard period.isCurrent, daily.history != nil, !aggregates.days.hasArchive else { return nil }
         for wait in 0...ExpectedDays.maxWait {
-            guard let later = movedPeriod(until: aggregates.lastWholeDay + wait) else { return nil }
+            guard let later = movedPeriod(by: wait) else { return nil }
             if try isKnown(later.days, later.days(comparedBy: comparison)) {
                 return wait > 0 ? aggregates.today + wait : nil
             }
@@ -73,9 +73,13 @@ struct ExpectedDays {
         return nil
     }
 
-    /// Returns nil for a period between two fixed dates, which time does not move.
-    private func movedPeriod(until day: Int64) -> Period? {
-        if case .calendar(let unit) = period.kind { return Period(unit, lastWholeDay: day) }
+    /// Returns nil for a period between two fixed dates, and for a calendar period that will be over after `wait` days.
+    private func movedPeriod(by wait: Int64) -> Period? {
+        let day = aggregates.lastWholeDay + wait
+        if case .calendar(let unit) = period.kind {
+            let isOver = unit.number(of: aggregates.today + wait) != unit.number(of: period.days.lowerBound)
+            return isOver ? nil : Period(unit, lastWholeDay: day)
+        }
         if case .days = period.kind { return Period(length: period.days.length, lastWholeDay: day) }
         return nil
     }
