@@ -48,7 +48,7 @@ import Testing
                     if None not in points[0]["customers"].values(): break
                 time.sleep(0.5)
             source = json.loads(get("/v1/session", cookie).read())["source"]["kind"]
-            print(len(points), None not in points[0]["customers"].values(), source)
+            print(len(points), None not in points[0]["customers"].values(), points[0]["filling"], source)
             causes = json.loads(get("/v1/overview", cookie).read())["change"]["causes"]
             print("store" in [cause["value"] for cause in causes if cause["leading"]])
             delivery = json.loads(get("/v1/operations", cookie).read())["delivery"]
@@ -56,7 +56,7 @@ import Testing
                 print(each["name"], each["state"], each["counts"]["done"] > 0, each["counts"]["refused"])
             """
         let run = try Command.run("python3", ["-c", script, link])
-        #expect(run.outputText == "5 True demo\nTrue\ndemo-receiver ok True 0\n", "\(run.errorText)")
+        #expect(run.outputText == "5 True False demo\nTrue\ndemo-receiver ok True 0\n", "\(run.errorText)")
         try wait(for: "the webhook receiver to log three requests") {
             try String(contentsOf: log, encoding: .utf8).components(separatedBy: ", signature verified\n").count == 4
         }
