@@ -4,7 +4,7 @@ import { dated, h, t, card, happening, isRepetition, moment, strongest } from '.
 import { originDetails, originOf, originTag } from './reconstruction.js';
 
 // Since when something is known of the past.
-export const begun = since => (since ? t('past.since', { day: dated(since.slice(0, 10)) }) : t('past.none'));
+const begun = since => (since ? t('past.since', { day: dated(since.slice(0, 10)) }) : t('past.none'));
 
 /**
  * Leaves out a warning's change if a stronger one changes alike at that time, or is open throughout. It also leaves out

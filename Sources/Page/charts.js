@@ -123,7 +123,7 @@ export function trend({ ladder, points, versions }) {
     begin = Date.parse(points[0].day),
     span = Date.parse(last.day) - begin,
     most = round(Math.max(...known.flatMap(p => rungs.map(name => p.customers[name])))),
-    first = known.find(p => !p.filling) ?? last,
+    [first] = known,
     label = t('trend.label', {
       tier: rungName(ladder, rungs[0]),
       a: first.customers[rungs[0]],
@@ -199,13 +199,9 @@ export function trend({ ladder, points, versions }) {
           s('line', { class: 'version', x1: x(v.day), x2: x(v.day), y1: 4, y2: bottom }),
           text(x(v.day) + (isLate(v) ? -5 : 5), top + 14, t('trend.rules'), { class: isLate(v) ? 'end' : null }),
         ]),
-      rungs.map(name => {
+      rungs.map((name, i) => {
         const of = points.map(p => (p.customers[name] === null ? null : [x(p.day), y(p.customers[name])]));
-        const filled = points.findLastIndex(p => p.filling) + 1;
-        return [
-          filled ? s('path', { class: `line filling ${colour(ladder, name)}`, d: lines(of.slice(0, filled + 1)) }) : null,
-          s('path', { class: `line ${colour(ladder, name)}`, d: lines(of.slice(filled)) }),
-        ];
+        return s('path', { class: `line ${i ? '' : 'best'} ${colour(ladder, name)}`, d: lines(of) });
       }),
       cursor,
       ends.map(end =>
@@ -382,11 +378,11 @@ export function ring(ladder, rows) {
   const [SIZE, THICKNESS, GAP] = [150, 24, 1.5],
     total = sum(rows, 'count'),
     filled = rows.filter(row => row.count),
-    label = filled.map(row => `${rungName(ladder, row.rung)} ${pct(row.count / total)}`).join(t('comma')),
-    radius = (SIZE - THICKNESS) / 2,
-    around = 2 * Math.PI * radius;
+    label = filled.map(row => `${rungName(ladder, row.rung)} ${pct(row.count / total)}`).join(t('comma'));
   return plot(SIZE, label, width => {
-    const [cx, cy] = [width / 2, SIZE / 2];
+    const [cx, cy] = [width / 2, SIZE / 2],
+      radius = (Math.min(SIZE, width) - THICKNESS) / 2,
+      around = 2 * Math.PI * radius;
     let start = 0;
     const slice = ({ rung, count, link }) => {
       const length = (count / total) * around,

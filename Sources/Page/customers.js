@@ -103,6 +103,7 @@ export default {
       'div',
       { class: 'stack' },
       header(x, q),
+      q.moved && q.restated && h('p', { class: 'restated' }, t('restated')),
       h(
         'section',
         { class: 'card' },

@@ -66,12 +66,12 @@ function lengthsNote({ id, unit, like_for_like: adjusted }, a, b) {
   return t('was.common', { n: Math.min(a, b), x: worth(adjusted.value, unit), before: worth(adjusted.previous, unit) });
 }
 
-// Announces the next missing tile, or else the next missing comparison.
+// Announces the next missing tile, or else the next missing comparison. In a shop whose files end some days ago, the
+// expected day may already have come.
 function comingNote(kpis) {
-  const awaited = kpis.filter(k => k.expected_on).sort((a, b) => a.expected_on.localeCompare(b.expected_on)),
-    next = awaited.find(k => !hasValue(k)) ?? awaited[0],
-    undated = kpis.find(k => k.small_base && !k.expected_on);
-  if (undated) return footnote(t('coming.undated', { x: kpiName(undated) }));
+  const isAhead = k => k.expected_on && new Date(`${k.expected_on}T00:00`) > Date.now(),
+    awaited = kpis.filter(isAhead).sort((a, b) => a.expected_on.localeCompare(b.expected_on)),
+    next = awaited.find(k => !hasValue(k)) ?? awaited[0];
   if (!next) return null;
   const words = { x: kpiName(next), day: dated(next.expected_on) };
   return h('p', { class: 'small footnote coming' }, t(hasValue(next) ? 'coming.comparison' : 'coming', words));
@@ -81,11 +81,11 @@ function figures(x, q) {
   const best = bestName(),
     was = q.compare === 'year' && fitsYear(x.period) ? 'was.year' : 'was';
   const needsAdjusting = k => !k.at && dayCount(x.period) !== dayCount(x.comparison);
-  const earlier = ({ at, unit, previous, like_for_like: restated }) =>
-    at && restated
-      ? t('was.qualified', { x: num(restated.value), was: t(was, { x: num(restated.previous) }) })
-      : t(was, { x: worth(previous, unit) });
+  const restated = k => k.at && k.like_for_like,
+    earlier = k => t(was, { x: worth((restated(k) || k).previous, k.unit) }),
+    isByRule = k => k.id === 'best' && !x.period.current && x.ladders[0].restated;
   const comparison = k => [
+    restated(k) && h('span', { class: 'basis' }, t('meeting.count', { n: restated(k).value })),
     x.filter?.selects_on_behaviour || (needsAdjusting(k) && !k.like_for_like) ? null : change({ ...k, ...k.like_for_like }),
     h('span', {}, earlier(k)),
   ];
@@ -97,7 +97,7 @@ function figures(x, q) {
     return h(
       to ? 'a' : 'div',
       { class: 'figure', href: to },
-      h('span', { class: 'figure-name' }, kpiName(k)),
+      h('span', { class: 'figure-name' }, isByRule(k) ? t('meeting.tier', { tier: best }) : kpiName(k)),
       h('b', {}, worth(k.value, k.unit)),
       hasComparison(k) && h('span', { class: 'figure-note' }, comparison(k)),
       !k.at && k.like_for_like && h('span', { class: 'figure-note' }, lengthsNote(k, dayCount(x.period), dayCount(x.comparison))),
@@ -127,18 +127,22 @@ function headline(x) {
 }
 
 // The size of each rung at the end of the period, or else the latest one. `day` says which.
-function sizes(ladder, x) {
+// `trendEnd` has today's counts from a restated trend, which may stand beside a period that is not restated.
+function sizes(ladder, x, trendEnd) {
   const rungs = ways(ladder),
     isKnown = rungs.every(r => r.customers_at_end !== null),
     isLatest = x.period.current || !isKnown,
-    isCompared = isKnown && rungs.every(r => r.customers_before !== null);
+    isCompared = isKnown && rungs.every(r => r.customers_before !== null),
+    meeting = r => (ladder.restated && x.period.current ? r.customers_at_end : trendEnd?.[r.rung]) ?? r.customers;
   return {
     day: isLatest ? day(x.as_of) : dated(x.period.to),
     isCompared,
+    isByRule: ladder.restated && !isLatest,
+    hasBoth: isLatest && rungs.some(r => meeting(r) !== r.customers),
     rows: rungs.map(r => ({
       rung: r.rung,
       count: isLatest ? r.customers : r.customers_at_end,
-      // Today's members may include customers in a grace period, whom a restated count leaves out.
+      meeting: meeting(r),
       change: r.customers_at_end - r.customers_before,
       link: isLatest ? behind(r) : null,
     })),
@@ -202,37 +206,37 @@ function alerts(x, q) {
 const ways = ladder => ordered(ladder.name).flatMap(name => ladder.rungs.filter(r => r.rung === name));
 const signed = n => (n === 0 ? '=' : `${n > 0 ? '+' : '−'}${num(Math.abs(n))}`);
 
-function tierShares(ladder, x) {
-  const end = sizes(ladder, x),
+function tierShares(ladder, x, trendEnd) {
+  const end = sizes(ladder, x, trendEnd),
     people = sum(end.rows, 'count'),
     title = t('ring');
   if (!people) return null;
+  const meeting = end.hasBoth && { head: t('meeting'), num: true, class: 'other-count', cell: r => num(r.meeting) },
+    difference = end.isCompared && { head: t('change'), num: true, cell: r => signed(r.change) };
   const columns = [
     { head: ladderName(ladder.name), cell: r => covered(r.link, rung(ladder.name, r.rung)) },
     { head: t('ring.share'), num: true, cell: r => h('b', {}, pct(r.count / people)) },
-    { head: t('people'), num: true, cell: r => num(r.count) },
-    end.isCompared && { head: t('change'), num: true, cell: r => signed(r.change) },
+    { head: t(end.isByRule ? 'meeting' : end.hasBoth ? 'members' : 'people'), num: true, cell: r => num(r.count) },
+    // The change follows the count that it belongs to.
+    ...(ladder.restated ? [meeting, difference] : [difference, meeting]),
   ];
   return card(
     { title, note: sizesNote(x, end) + (sum(ladder.rungs, 'prospects') ? t('ring.buyers') : ''), kind: 'tier-shares' },
     ring(ladder.name, end.rows),
     plainTable(title, columns, end.rows),
-    ladder.restated && end.isCompared && footnote(t('restated')),
+    (end.hasBoth || end.isByRule) && footnote(t('restated')),
   );
 }
 
-// Returns the trend's card and its parts of the disclosure.
+// Returns the trend's card, its parts of the disclosure, and its last counts if they are restated.
 function trendParts({ ladder, points, versions, reconstruction, restated }) {
   const rungs = ordered(ladder),
-    counted = points.filter(p => rungs.some(name => p.customers[name])),
-    comparable = counted.filter(p => !p.filling),
-    known = comparable.length < 2 ? counted : comparable;
+    known = points.filter(p => !p.filling && rungs.some(name => p.customers[name]));
   if (known.length < 2) return {};
   const title = t('trend', { day: dated(known[0].day, true) }),
     origins = known.map(originOf),
     former = known.findLast(p => p.former_basis),
-    filling = known.findLast(p => p.filling),
-    note = filling ? t('trend.filling', { day: dated(filling.day) }) : t(restated ? 'trend.restated' : 'trend.note'),
+    note = t(restated ? 'trend.restated' : 'trend.note'),
     // A restated trend has one set of rules and one method, so only its estimates are marked.
     drawn = points.slice(points.indexOf(known[0])).map(p => (restated ? { ...p, reconstructed: false } : p)),
     columns = [
@@ -241,10 +245,11 @@ function trendParts({ ladder, points, versions, reconstruction, restated }) {
     ];
   return {
     chart: card({ title, note, kind: 'trend' }, trend({ ladder, points: drawn, versions: restated ? [] : versions })),
+    trendEnd: restated ? points.at(-1).customers : null,
     notes: [
       originDetails(reconstruction, origins),
       former && t('trend.former.basis', { day: dated(former.day) }),
-      beginsWithData(reconstruction, known[0]) && t('trend.start'),
+      !isDemo() && beginsWithData(reconstruction, known[0]) && t('trend.start'),
       h('h2', {}, title),
       h(
         'div',
@@ -255,11 +260,13 @@ function trendParts({ ladder, points, versions, reconstruction, restated }) {
   };
 }
 
-// The past changes slowly, so it is not asked for as often as the rest, unless it is being reconstructed.
+// The past changes slowly, so it is not asked for as often as the rest, unless it is being reconstructed or today's
+// counts, with which it ends, have changed.
 const kept = { at: 0 };
-async function past(reconstruction, where) {
+async function past({ reconstruction, ladders }, where) {
   const ladder = names.ladders[0]?.name,
-    key = JSON.stringify([ladder, where, reconstruction]),
+    counts = ladders[0]?.rungs.map(r => [r.customers, r.customers_at_end]),
+    key = JSON.stringify([ladder, where, reconstruction, counts]),
     isChanging = reconstruction?.running || kept.answer?.reconstruction?.running;
   if (!ladder || !session.history) return null;
   if (isChanging || Date.now() - kept.at > 600000 || kept.key !== key || kept.names !== names)
@@ -268,10 +275,11 @@ async function past(reconstruction, where) {
 }
 
 // Names the rungs that the churn rate counts, because several ladders may have their own idea of a lost customer.
-function lostRungs() {
+function lostRungs(x) {
   const ladder = lostLadder(),
-    lost = ladder?.rungs.filter(r => r.lost).map(r => rungName(ladder.name, r.name));
-  return ladder && t('meaning.lost', { ladder: ladderName(ladder.name), rungs: lost.join(t('comma')) });
+    lost = ladder?.rungs.filter(r => r.lost).map(r => rungName(ladder.name, r.name)),
+    key = x.ladders.some(l => l.name === ladder?.name && l.restated) ? 'meaning.lost.restated' : 'meaning.lost';
+  return ladder && t(key, { ladder: ladderName(ladder.name), rungs: lost.join(t('comma')) });
 }
 
 const meanings = x =>
@@ -285,7 +293,7 @@ const meanings = x =>
         t('colon'),
         t(`meaning.${id}`, { n: x.risk_horizon_days }),
         ' ',
-        { revenue: t('revenue.no.guests'), churn_rate: lostRungs() }[id],
+        { revenue: t('revenue.no.guests'), churn_rate: lostRungs(x) }[id],
       ),
     );
 
@@ -300,7 +308,7 @@ export default {
     ]);
     const { incomplete_customers } = calls,
       open = calls.rows.filter(isOpen);
-    const trend = await past(x.reconstruction, where);
+    const trend = await past(x, where);
     const lastUpload = uploads?.latest.find(entry => entry.state === 'sent'),
       isChanging = trend?.reconstruction?.running;
     return { ...x, callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload, isChanging };
@@ -310,7 +318,7 @@ export default {
   render(x, { q }) {
     const [first, second] = headline(x),
       [main] = x.ladders,
-      { chart, notes } = x.trend ? trendParts(x.trend) : {},
+      { chart, notes, trendEnd } = x.trend ? trendParts(x.trend) : {},
       isCompared = x.kpis.some(hasComparison) || x.ladders.some(ladder => sizes(ladder, x).isCompared),
       calls = x.callsLeft > 0 && h('a', { href: href('follow-up') }, icon('follow-up', 14), t('now.start'));
     return h(
@@ -328,7 +336,7 @@ export default {
       moversCard(x, q),
       x.alerts.length ? alerts(x, q) : null,
       calls && queue(x),
-      h('div', { class: 'columns half' }, main && tierShares(main, x), chart),
+      h('div', { class: 'columns half' }, main && tierShares(main, x, trendEnd), chart),
       about(nonBuyersNote(x), shiftNotes(x.change), meanings(x), notes),
     );
   },

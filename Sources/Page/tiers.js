@@ -29,7 +29,6 @@ import {
   paragraph,
 } from './ui.js';
 import { asTable, flows, barList } from './charts.js';
-import { begun } from './changes.js';
 import { pendingMoves, otherLadder } from './delays.js';
 import { mayManage } from './edits.js';
 import { dateRange, duringPeriod, period, periodName, periodControl, periodDates } from './periods.js';
@@ -45,8 +44,11 @@ function movers(x, by) {
 }
 const origin = x => (x.flows ? originOn(x.reconstruction, bounds(x.period)) : null);
 
-// Chosen dates may cut through an upload, whose moves are known only as a whole.
-const moveDays = x => (x.period.kind === 'range' ? dateRange(x.moves_period) : periodName(x.period));
+// The moves name their dates, because they leave out today, and may cover a whole upload that the period cuts through.
+const moveDays = x => dateRange(x.moves_period);
+
+// The day whose tiers group the revenue.
+const groupingDay = x => (x.at_start ? dated(x.period.from) : day(x.as_of));
 
 // Which way is up is known for the main ladder, and for any other that declares its ranks.
 const isRanked = x => names.ladders.some((l, i) => l.name === x.ladder && (!i || l.ranks_declared));
@@ -62,18 +64,22 @@ function headline(x) {
     count = (n, by) => to(n && movers(x, by), num(n));
   return [
     spend > 0 && earnerOf(best) && (x.at_start || !x.reconstruction?.running)
-      ? t('tiers.title', { tier, x: pct(spendOf(best) / spend), days: duringPeriod(x.period) })
+      ? t(x.restated && x.at_start ? 'tiers.title.restated' : 'tiers.title', {
+          tier,
+          n: earnerOf(best).customers,
+          day: groupingDay(x),
+          x: pct(spendOf(best) / spend),
+          days: duringPeriod(x.period),
+        })
       : t('overview.now', { tier, n: best.customers, all: people, day: day(x.as_of) }),
-    best.left === null
-      ? !x.reconstruction?.running && begun(x.since) + t('full.stop')
-      : x.filling
-        ? t('tiers.filling')
-        : rich(x.restated ? 'tiers.restated' : 'tiers.moved', {
-            tier,
-            days: moveDays(x),
-            n: count(best.left, { from: best.rung }),
-            m: count(best.entered, { to: best.rung }),
-          }),
+    best.left !== null &&
+      !x.filling &&
+      rich(x.restated ? 'tiers.restated' : 'tiers.moved', {
+        tier,
+        days: moveDays(x),
+        n: count(best.left, { from: best.rung }),
+        m: count(best.entered, { to: best.rung }),
+      }),
   ];
 }
 
@@ -90,7 +96,9 @@ function rungs(x, days) {
   const now = ordered(x.ladder).flatMap(name => x.rungs.filter(r => r.rung === name)),
     earners = x.at_start ?? now,
     [people, spend] = [sum(now, 'customers') || 1, sum(earners, 'spend')],
-    earned = r => earners.find(earner => earner.rung === r.rung)?.spend ?? 0,
+    earnerOf = r => earners.find(earner => earner.rung === r.rung),
+    earned = r => earnerOf(r)?.spend ?? 0,
+    start = groupingDay(x),
     // Those who were in no tier at the start have a row for their revenue alone.
     newcomers = earners.filter(r => r.rung === null),
     ofTier = cell => r => (r.rung === null ? '–' : cell(r));
@@ -101,12 +109,18 @@ function rungs(x, days) {
     },
     { head: t('people'), num: true, cell: ofTier(r => num(r.customers)) },
     { head: t('of.people'), class: 'hide-s', num: true, cell: ofTier(r => share(x, r, r.customers / people)) },
+    spend > 0 &&
+      x.at_start && {
+        head: t(x.restated ? 'meeting.on' : 'members.on', { day: start }),
+        class: 'other-count hide-s',
+        num: true,
+        cell: ofTier(r => num(earnerOf(r)?.customers ?? 0)),
+      },
     spend > 0 && { head: t('money'), num: true, cell: r => h('b', {}, money(earned(r))) },
     spend > 0 && { head: t('of.money'), class: 'hide-s', num: true, cell: r => share(x, r, earned(r) / spend) },
   ];
   const rows = [...now.filter(r => !hasOnlyProspects(r) || earned(r)), ...newcomers],
-    title = t('tiers.people'),
-    start = x.at_start ? dated(x.period.from) : day(x.as_of);
+    title = t('tiers.people');
   return card(
     { title, note: t('tiers.note', { day: day(x.as_of), days, start }), kind: 'rungs' },
     plainTable(title, columns, rows),
@@ -187,14 +201,16 @@ function matrix({ recency, spend, cells }, ladder, now) {
 function funnel({ funnel: every, as_of: now }) {
   const tier = bestName(),
     steps = every.filter(x => names.has_clicks || x.step !== 'seen'),
-    all = steps[0].customers || 1;
+    all = steps[0].customers || 1,
+    // One large order can be enough for the best rung.
+    base = i => (steps[i].step === 'best' ? steps.find(x => x.step === 'ordered') : steps[i - 1]);
   const rows = steps.map((x, i) => ({
     name: t(`step.${x.step}`, { tier }),
     link: behind(x),
     count: x.customers,
-    aside: i ? pct(x.customers / (steps[i - 1].customers || 1)) : '',
+    aside: i ? pct(x.customers / (base(i).customers || 1)) : '',
   }));
-  return card({ title: t('funnel'), note: t('funnel.note', { day: day(now) }) }, barList(rows, all));
+  return card({ title: t('funnel'), note: t('funnel.note', { tier, day: day(now) }) }, barList(rows, all));
 }
 
 const rulesLink = x =>

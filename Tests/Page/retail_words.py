@@ -8,7 +8,6 @@ import re
 import urllib.parse
 
 from processes import request
-from see_risks import expect_text
 from served_shop import Shop
 from visit import Visit, expect
 
@@ -46,12 +45,12 @@ def customer_page(visit: Visit, customer: dict) -> str:
 
 def check_overview(visit: Visit, shop: Shop, first_month_buyers: int) -> None:
     """The trend is as cautious as the tile, and 2011 has no churn rate, which would count only December's buyers."""
-    visit.open("overview", ".trend .plot")
+    visit.open("overview", ".tier-shares")
     expect("was" not in visit.text(".figure:nth-child(2)"), "a window that was filling is compared")
-    expect_text(visit, ".coming", "The next comparison will appear around")
+    expect(not visit.page.locator(".coming").count(), "a day that has passed is announced")
     comparable = sum(not point["filling"] for point in json.loads(response(shop, "trend?days=400"))["points"])
     if comparable < 2:
-        expect_text(visit, ".trend", "do not compare dates up to")
+        expect(not visit.page.locator(".trend").count(), "the trend has only days that were filling")
     else:
         expect(visit.page.locator(".about tbody tr").count() == comparable, "the trend has days that were filling")
     visit.open("overview?period=year").answered("period=year")

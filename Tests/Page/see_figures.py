@@ -162,13 +162,36 @@ def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
         alter(visit, "overview", restate)
         alter(visit, "tiers", restate_moves)
         visit.open("overview", ".tier-shares")
-        expect_text(visit, ".tier-shares", "631", "+39", "today’s rules")
-        expect_text(visit, ".figure:nth-child(2)", "631", "8.6%", "492 meeting the rule, was 453")
+        expect_text(visit, ".tier-shares", "In tier", "Meeting the rule", "may keep a tier")
+        expect("631 492 +39" in plain(visit.text(".tier-shares tbody")), "the change is not beside its count")
+        visit.picture("overview-restated")
+        expect_text(visit, ".figure:nth-child(2)", "631", "492 meeting the rule:", "8.6%", "was 453")
+        visit.page.set_viewport_size({"width": 390, "height": 800})
+        visit.page.reload()
+        visit.page.wait_for_selector(".tier-shares")
+        visit.fits()
         visit.open("tiers", ".rungs")
         expect_text(visit, ".lead", "no longer meet the rule")
+        visit.fits()
         with visit.page.expect_request(re.compile(r"/v1/customers\?.*restated=true")):
             visit.page.locator(".lead a").first.click()
-        visit.page.wait_for_selector("text=Movement by the rules")
+        visit.page.wait_for_selector(".chip:has-text('Meeting the rule')")
+        expect_text(visit, ".restated", "may keep a tier")
+        visit.page.unroute_all(behavior="ignoreErrors")
+
+
+def own_the_table_has_the_end_of_a_restated_trend(place: Place) -> None:
+    """A recorded change stays with the members. A trend that is too short is left out, and so are its counts."""
+    recorded = {"customers": 299, "customers_at_end": 299, "customers_before": 290}
+    with Visit(place) as visit:
+        alter(visit, "overview", lambda x: x["ladders"][0]["rungs"][0].update(recorded))
+        alter(visit, "trend", lambda x: (x.update(restated=True), x["points"][-1]["customers"].update(high_value=249)))
+        expect_text(visit.open("overview", ".trend .plot"), ".trend", "meeting the rule")
+        expect("299 +9 249" in plain(visit.text(".tier-shares tbody")), "the table lacks the trend's count")
+        alter(visit, "trend", lambda x: x.update(restated=True, points=[p | {"filling": True} for p in x["points"]]))
+        visit.page.reload()
+        visit.page.wait_for_selector(".tier-shares")
+        expect(not visit.page.locator(".trend, .other-count").count(), "days that cannot be compared are shown")
         visit.page.unroute_all(behavior="ignoreErrors")
 
 
@@ -201,7 +224,7 @@ def own_headlines_claim_no_more_than_the_overview(place: Place) -> None:
         words = visit.open("revenue", ".month").text("main header")
         expect(words.startswith("Revenue was") and "usual variation" in words, f"it is headed {words!r}")
         words = visit.open("tiers", ".rungs").text("main header")
-        expect("still short" in words and "joined" not in words, f"it is headed {words!r}")
+        expect(not visit.page.locator(".lead").count(), f"it is headed {words!r}")
         visit.quiet()
 
 

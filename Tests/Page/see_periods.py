@@ -77,12 +77,13 @@ def own_an_unknown_past_is_explained(place: Place) -> None:
             kpi["previous"] = None
         answer["kpis"][0]["expected_on"] = str(TODAY + 9 * ONE_DAY)
         answer["kpis"][1]["expected_on"] = str(TODAY + ONE_DAY)
+        answer["kpis"][2]["expected_on"] = str(TODAY.today())  # The browser is in the local zone.
 
     problem = {"title": "invalid parameter", "parameter": "moved"}
     with Visit(place) as visit:
         alter(visit, "overview", shorten)
         page = visit.open("overview?compare=year").page
-        expect_text(visit, ".coming", f"The next comparison will appear around {short(str(TODAY + ONE_DAY))}")
+        expect_text(visit, ".coming", f"High value should have a comparison around {short(str(TODAY + ONE_DAY))}")
         page.route("**/v1/customers?*", lambda route: route.fulfill(status=400, json=problem))
         problem["moves_since"] = None
         page.click(".figure:has-text('Churn rate')")
@@ -232,8 +233,9 @@ def own_revenue_by_the_tier_at_the_start(place: Place) -> None:
     with Visit(place) as visit:
         alter(visit, "tiers", lambda answer: answer.update(at_start=at_start))
         visit.open("tiers", ".rungs")
-        expect_text(visit, "h1", "Customers in High value brought 60% of revenue")
-        expect_text(visit, ".rungs", short(response(visit, "tiers")["period"]["from"]))
+        start = short(response(visit, "tiers")["period"]["from"])
+        expect_text(visit, "h1", f"The 1 customer in High value on {start}", "brought 60% of revenue")
+        expect_text(visit, ".rungs", f"In tier on {start}")
         shown = [count(text) for text in visit.page.locator(".rungs tbody b").all_inner_texts()]
         expect(shown == [600, 0, 100, 0, 300], f"the revenues are {shown}")
         alter(visit, "tiers", lambda answer: answer.update(at_start=None))

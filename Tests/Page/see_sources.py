@@ -131,12 +131,10 @@ def see_reconstructed_days(place: Place) -> None:
     with Visit(place) as visit:
         visit.open("overview")
         points = [point for point in response(visit, "trend?days=400")["points"] if any(point["customers"].values())]
+        points = [point for point in points if not point.get("filling")]
         if len(points) < 2:
             expect(not visit.page.locator(".trend").count(), "an empty trend is drawn")
             return
-        comparable = [point for point in points if not point.get("filling")]
-        if len(comparable) >= 2:
-            points = comparable
         for origin, key in ((".origin", "reconstructed"), (".estimated", "estimated")):
             found = visit.page.locator(f".about tbody {origin}").count()
             expect(found == sum(point[key] for point in points), f"{found} points are {key}")
