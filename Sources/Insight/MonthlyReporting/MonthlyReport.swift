@@ -111,7 +111,7 @@ package struct MonthlyReport {
 
     private func ladder(_ index: Int, _ daily: DailyAggregates) throws(DatabaseFailure) -> Ladder {
         let source = aggregates.rules.ladders[index].source
-        let (start, end) = (period.days.lowerBound - 1, daily.countingDay(period.days))
+        let (start, end) = (period.days.lowerBound - 1, period.days.upperBound)
         let atEnd = try daily.rungCounts(on: index, end)
         let isComparable = try !daily.isTooEarlyToCompare(start, on: index) && atEnd != nil
         let day = atEnd == nil ? aggregates.today : end

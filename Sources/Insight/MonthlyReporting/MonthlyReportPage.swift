@@ -268,9 +268,10 @@ package struct MonthlyReportPage {
             let bar: Markup = "\(ReportCharts.shareBar(share))\(words.percent(share))"
             return [Markup.text(words.rung(name, of: source.name)), bar] + columnTexts.map { $0.map(Markup.text) }
         }
+        let counted = ladder.isRestated ? words.pick("Meeting the rule", "符合规则的客户") : words.pick("Customers", "的客户")
         let headings = [
             words.ladder(source.name), words.pick("Share", "占比"),
-            words.pick("Customers on \(words.date(ladder.day))", "\(words.date(ladder.day))的客户"),
+            words.pick("\(counted) on \(words.date(ladder.day))", words.date(ladder.day) + counted),
             words.pick("Change", "增减"), words.pick("Entered", "进入"), words.pick("Left", "离开"),
         ]
         let largest = (ladder.moves?.largestFirst ?? []).compactMap { move, count in
@@ -284,13 +285,13 @@ package struct MonthlyReportPage {
         // The marks describe the first ladder's source.
         let marker = mark(ladder.isRestated == report.ladders[0].isRestated ? report.origin(of: days) : .recorded)
         return
-            "<div class=\"block\"><h3>\(words.ladder(source.name))\(marker)</h3>\n\(content)\(revenue(on: source))</div>\n"
+            "<div class=\"block\"><h3>\(words.ladder(source.name))\(marker)</h3>\n\(content)\(revenue(on: ladder))</div>\n"
     }
 
-    private func revenue(on ladder: LadderSource) -> Markup {
-        guard let split = revenueByRung[ladder.name] else { return "" }
-        let rows = split.ranked(by: ladder).map { rung, row -> [Markup?] in
-            let name = rung.map { words.rung($0, of: ladder.name) } ?? words.pageText("revenue.new")
+    private func revenue(on ladder: MonthlyReport.Ladder) -> Markup {
+        guard let split = revenueByRung[ladder.source.name] else { return "" }
+        let rows = split.ranked(by: ladder.source).map { rung, row -> [Markup?] in
+            let name = rung.map { words.rung($0, of: ladder.source.name) } ?? words.pageText("revenue.new")
             let average = row.totals.averageOrder.map { Markup.text(words.amount(Double($0))) }
             return [
                 .text(name), .text(words.count(row.customers)), .text(words.amount(Double(row.totals.revenue))),
@@ -298,7 +299,8 @@ package struct MonthlyReportPage {
             ]
         }
         let first = words.pick("At the start of the month", "月初所在分层")
-        return .table([first, words.pageText("people"), name(of: .revenue), name(of: .averageOrder)], rows)
+        let counted = words.pageText(ladder.isRestated ? "meeting" : "people")
+        return .table([first, counted, name(of: .revenue), name(of: .averageOrder)], rows)
     }
 
     // MARK: Warnings and rules
