@@ -95,7 +95,9 @@ export function revenueByDay(label, periods) {
       needed = Math.ceil((labelWidth + 14) / step),
       // Steps of whole weeks keep the weekday.
       every = needed > 3 ? Math.ceil(needed / 7) * 7 : needed,
-      labelled = [...now.values.keys()].filter(i => i % every === 0 && x(i) + labelWidth <= width),
+      fits = i => x(i) + labelWidth <= width,
+      // A date at the right edge ends at its tick, so it shares the room with the date before it.
+      labelled = [...now.values.keys()].filter(i => i % every === 0 && (fits(i) || every * step >= 2 * labelWidth + 14)),
       line = ({ values }) => path(values.map((value, i) => [x(i), y(value)]));
     const row = i => one =>
       i < one.values.length ? h('div', { class: 'tip-row' }, date(one, i), h('b', {}, money(one.values[i]))) : null;
@@ -105,7 +107,7 @@ export function revenueByDay(label, periods) {
       periods.toReversed().map(one => s('path', { class: `line ${one.key}`, d: line(one) })),
       labelled.map(i => [
         s('line', { class: 'grid', x1: x(i), x2: x(i), y1: bottom, y2: bottom + 5 }),
-        text(x(i), bottom + 17, date(now, i, hasYear)),
+        text(x(i), bottom + 17, date(now, i, hasYear), { class: fits(i) ? null : 'end' }),
       ]),
       Array.from({ length }, (_, i) => {
         const [from, to] = [x(Math.max(0, i - 0.5)), x(Math.min(length - 1, i + 0.5))];

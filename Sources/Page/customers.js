@@ -6,7 +6,7 @@ import { campaignActions } from './one-off.js';
 import { noModel } from './fit.js';
 import { moved } from './selection.js';
 import { daysName } from './periods.js';
-import { signed } from './shift.js';
+import { shownChange, signed } from './shift.js';
 import { riskText } from './risk.js';
 import { ruleForm } from './filter-bar.js';
 import { newSegmentButton, segmentActions, segmentDescription } from './segments.js';
@@ -22,11 +22,11 @@ const number = (head, sort, cell, kind = 'hide-s') => ({ head, sort, cell, num: 
 // The amounts behind a row of the overview's waterfall.
 function changeColumns(split) {
   const [, before, now] = split.split(','),
-    amount = x => (x === null ? '–' : money(x));
+    change = r => (r.split_change === null ? '–' : signed(shownChange(+r.split_now, +r.split_before), money));
   return [
-    number(daysName(before), null, r => amount(r.split_before), 'm-c'),
-    number(daysName(now), null, r => amount(r.split_now), 'm-d'),
-    number(t('change'), 'split_change', r => h('b', {}, r.split_change === null ? '–' : signed(+r.split_change, money)), 'm-b'),
+    number(daysName(before), null, r => money(r.split_before), 'm-c'),
+    number(daysName(now), null, r => money(r.split_now), 'm-d'),
+    number(t('change'), 'split_change', r => h('b', {}, change(r)), 'm-b'),
   ];
 }
 
@@ -58,7 +58,8 @@ function header({ total, sum }, q) {
     portrait = href('portraits', { ...q, sort: null, page: null });
   return heading(
     t('n.customers', { n: total }),
-    [sum !== null && total > 1 && t('customers.sum', { n: days(), x: money(sum) }), segmentDescription(segment)],
+    // A row of the waterfall is about its two periods, so a sum over other days would seem to contradict it.
+    [sum !== null && total > 1 && !q.split && t('customers.sum', { n: days(), x: money(sum) }), segmentDescription(segment)],
     total > 0 && [
       campaignActions(selection),
       may('export') && exportActions('customers.csv', selection, total),

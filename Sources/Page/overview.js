@@ -43,7 +43,7 @@ function change({ value, previous, unit, better }) {
   // A share changes by the difference between the rounded figures that the tile shows.
   const diff = unit === 'share' ? (Math.round(value * 1000) - Math.round(previous * 1000)) / 1000 : value - previous,
     part = Math.abs(diff) / (unit === 'share' ? 0.01 : previous),
-    size = unit === 'share' ? t('points', { x: num(part, 1) }) : pct(part, part < 0.1 ? 1 : 0);
+    size = unit === 'share' ? t('points', { x: num(part, 1), n: part }) : pct(part, part < 0.1 ? 1 : 0);
   if (!diff || part < (unit === 'share' ? 0.05 : 0.0005)) return h('span', { class: 'same' }, t('change.none'));
   const isUp = diff > 0;
   return h(
@@ -62,8 +62,9 @@ const kpiName = k => t(`kpi.${k.id}`, { tier: bestName() });
 
 // Says what a tile's arrow compares if the periods have `a` and `b` days.
 function lengthsNote({ id, unit, like_for_like: adjusted }, a, b) {
-  if (id !== 'repeat_rate') return t('was.lengths', { a, b });
-  return t('was.common', { n: Math.min(a, b), x: worth(adjusted.value, unit), before: worth(adjusted.previous, unit) });
+  const before = worth(adjusted.previous, unit);
+  if (id !== 'repeat_rate') return t('was.lengths', { n: a, before });
+  return t('was.common', { n: Math.min(a, b), x: worth(adjusted.value, unit), before });
 }
 
 // Announces the next missing tile, or else the next missing comparison. In a shop whose files end some days ago, the
@@ -84,11 +85,14 @@ function figures(x, q) {
   const restated = k => k.at && k.like_for_like,
     earlier = k => t(was, { x: worth((restated(k) || k).previous, k.unit) }),
     isByRule = k => k.id === 'best' && !x.period.current && x.ladders[0].restated;
-  const comparison = k => [
-    restated(k) && h('span', { class: 'basis' }, t('meeting.count', { n: restated(k).value })),
-    x.filter?.selects_on_behaviour || (needsAdjusting(k) && !k.like_for_like) ? null : change({ ...k, ...k.like_for_like }),
-    h('span', {}, earlier(k)),
-  ];
+  // The arrow stands beside the figures that it compares.
+  const comparison = k => {
+    const arrow = !x.filter?.selects_on_behaviour && change({ ...k, ...k.like_for_like }),
+      basis = restated(k) && h('span', { class: 'basis' }, t('meeting.count', { n: restated(k).value })),
+      note = (sign, words) => h('span', { class: 'figure-note' }, basis, sign, h('span', {}, words));
+    if (!needsAdjusting(k)) return note(arrow, earlier(k));
+    return [note(null, earlier(k)), k.like_for_like && note(arrow, lengthsNote(k, dayCount(x.period), dayCount(x.comparison)))];
+  };
   const figure = k => {
     // A list shows customers as they are now, so a count of an earlier day has no link.
     const isListed = x.period.current || !k.at,
@@ -99,8 +103,7 @@ function figures(x, q) {
       { class: 'figure', href: to },
       h('span', { class: 'figure-name' }, isByRule(k) ? t('meeting.tier', { tier: best }) : kpiName(k)),
       h('b', {}, worth(k.value, k.unit)),
-      hasComparison(k) && h('span', { class: 'figure-note' }, comparison(k)),
-      !k.at && k.like_for_like && h('span', { class: 'figure-note' }, lengthsNote(k, dayCount(x.period), dayCount(x.comparison))),
+      hasComparison(k) && comparison(k),
       k.at && when && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
@@ -154,7 +157,10 @@ const covered = (link, words) => (link ? h('a', { class: 'cover', href: link }, 
 
 const queue = x =>
   card(
-    { title: t('now.left', { n: x.callsLeft }) },
+    {
+      title: t('now.left', { n: x.callsLeft }),
+      more: x.callsLeft > x.rows.length && h('a', { class: 'text', href: href('follow-up') }, t('now.all', { n: x.callsLeft })),
+    },
     h(
       'ol',
       { class: 'lines across' },

@@ -56,6 +56,14 @@ function measures(rows) {
 
 const tileName = tile => (zh() && tile.chinese) || tile.english;
 
+/** @type {(attribute: string, value: string, values: string[]) => string} The name of one of a few regions. */
+export function regionName(attribute, value, values) {
+  const { groups } = grouped(attribute, values.map(value => ({ value, customers: 1 }))),
+    { tile, spellings } = groups.find(group => group.spellings.includes(value));
+  // A few rows cannot tell whether DE is Delaware, and two spellings with their own amounts must stay distinct.
+  return tile && spellings.length === 1 && !/^[a-z]{2}$/i.test(value) ? tileName(tile) : value;
+}
+
 /** @type {(map: Object, regions: Object[], measure: string, available: string[]) => HTMLElement} */
 function tileMap(map, regions, measure, available) {
   const values = regions.filter(region => region.tile && region[measure] !== null).map(region => region[measure]),

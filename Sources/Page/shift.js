@@ -1,9 +1,10 @@
 // The change in revenue against the earlier period: the overview's first sentence, and the cards that explain it.
 // The server decides what the sentence says, so that the monthly report says the same.
-import { behind, href } from './api.js';
+import { behind, href, names } from './api.js';
 import { h, t, rich, card, choices, person, fieldName, pct, money, shortMoney } from './ui.js';
 import { revenueByDay } from './charts.js';
 import { dateRange, dayCount } from './periods.js';
+import { regionName } from './regions.js';
 
 /**
  * @typedef {{field?: string, value?: string, customer_id?: string, display_name?: ?string, now: number, before: number,
@@ -17,33 +18,44 @@ import { dateRange, dayCount } from './periods.js';
 const MOVERS_SHOWN = 3;
 
 export const signed = (x, format) => `${x > 0 ? '+' : x < 0 ? '−' : ''}${format(Math.abs(x))}`;
+/** @type {(now: number, before: number) => number} The difference between two amounts as the page rounds them. */
+export const shownChange = (now, before) => Math.round(now) - Math.round(before);
 const tone = x => (x < 0 ? 'worse' : x > 0 ? 'better' : null);
 const isShown = change => change?.movers.length > 0;
 
 /** @type {(growth: number, isPerDay: boolean) => string} */
 const growthText = (growth, isPerDay) =>
   isPerDay ? t('shift.per.day', { x: signed(growth, pct) }) : signed(growth, pct);
-const causeLink = cause => h('a', { class: 'cause', href: behind(cause) }, h('bdi', {}, cause.value));
-const moverLink = row => (row.field ? causeLink(row) : person(row.customer_id, false, row.display_name));
+const moverRows = movers => movers.flatMap(each => [...each.gained, ...each.lost]);
+
+function moverLink(row, movers) {
+  const { field, value } = row;
+  if (!field) return person(row.customer_id, false, row.display_name);
+  const isRegion = names.attributes?.some(({ name }) => name === field),
+    values = moverRows(movers).filter(each => each.field === field).map(each => each.value);
+  return h('a', { class: 'cause', href: behind(row) }, h('bdi', {}, isRegion ? regionName(field, value, values) : value));
+}
+
 // The id follows a name, because names are not unique.
-const moverName = row => [moverLink(row), row.display_name && [' (', h('bdi', {}, row.customer_id), ')']];
+const moverName = (row, movers) => [moverLink(row, movers), row.display_name && [' (', h('bdi', {}, row.customer_id), ')']];
 const moverField = ({ field }) => (field ? fieldName(field) : t('customer'));
 
 /** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
 export function shiftSentence(change) {
   if (!change?.headline.length) return null;
   const { headline, movers, subject, now, before } = change,
-    size = Math.abs(now.revenue - before.revenue),
+    size = Math.abs(shownChange(now.revenue, before.revenue)),
+    share = pct(Math.abs(now.revenue - before.revenue) / before.revenue),
     what = t(`shift.subject.${subject.replace('daily', 'revenue')}`),
-    cause = movers.flatMap(each => [...each.gained, ...each.lost]).find(each => each.leading);
+    cause = moverRows(movers).find(each => each.leading);
   return [
-    t(`shift.${headline[0].phrase}`, { what, x: shortMoney(size), share: pct(size / before.revenue) }),
+    t(`shift.${headline[0].phrase}`, { what, x: shortMoney(size), share }),
     headline[1]?.phrase === 'but.guests' ? t('shift.but.guests') : null,
     cause
       ? rich('shift.cause', {
-          x: signed(cause.now - cause.before, shortMoney),
+          x: signed(shownChange(cause.now, cause.before), shortMoney),
           field: moverField(cause).toLowerCase(),
-          value: moverLink(cause),
+          value: moverLink(cause, movers),
         })
       : null,
     t('full.stop').trim(),
@@ -108,7 +120,7 @@ function waterfall({ split, now, before }, { period, comparison }) {
         h('small', {}, t('n.customers', { n: part.customers })),
       ),
       bar(from, to, tone(part.change)),
-      h('b', { class: tone(part.change) }, signed(part.change, money)),
+      h('b', { class: tone(part.change) }, signed(shownChange(to, from), money)),
     );
   return h(
     'ul',
@@ -148,7 +160,8 @@ export function moversCard({ change }, q) {
   if (!isShown(change)) return null;
   const chosen = change.movers.find(each => each.field === q.by) ?? change.movers[0],
     options = change.movers.map(each => [moverField(each), href('overview', { ...q, by: each.field }), each === chosen]),
-    line = each => row(moverName(each), `${money(each.before)} → ${money(each.now)}`, each.now - each.before),
+    line = each =>
+      row(moverName(each, change.movers), `${money(each.before)} → ${money(each.now)}`, shownChange(each.now, each.before)),
     shown = q.movers === 'all' ? Infinity : MOVERS_SHOWN,
     list = rows => (rows.length ? h('ul', {}, rows.slice(0, shown).map(line)) : '–'),
     side = key => h('div', {}, h('h3', {}, t(`shift.${key}`)), list(chosen[key])),

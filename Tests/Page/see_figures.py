@@ -2,6 +2,7 @@
 
 import re
 
+from portraits import STATES, declare
 from see_risks import alter, expect_text
 from visit import Place, Visit, expect
 
@@ -115,9 +116,46 @@ def own_overview_opens_with_the_change(place: Place) -> None:
         visit.answered("split=only_before")
         expect("sort=split_change" in visit.page.url, "the largest loss does not come first")
         expect("70 0 −70" in plain(visit.text("main tbody")), "the list lacks the amounts")
+        expect("Together" not in visit.text("main header"), "the list is headed by a sum over other days")
         expect(re.search(r"Ordered .*Jan.* but not .*Feb", visit.text(".chips")), "the list does not name its selection")
         visit.quiet()
         visit.page.unroute_all(behavior="ignoreErrors")
+
+
+def own_overview_reads_consistently(place: Place) -> None:
+    """Differences follow from the rounded figures, a region has its usual name, and no day or call is out of reach."""
+    region = {"field": "region", "now": 135.4, "before": 249.6, "moved": {}}
+    lost = [region | {"value": "山东", "leading": True}, region | {"value": "HE"}]
+    split = [{"part": part, "customers": 1, "change": -136.1, "moved": {}} for part in ("both", "only_before")]
+    change = {"headline": [{"phrase": "fell"}], "subject": "revenue", "from_orders": 0, "from_order_size": 0}
+    change |= {"now": {"revenue": 164.4}, "before": {"revenue": 436.6}, "split": split}
+    change |= {"movers": [{"field": "region", "gained": [], "lost": lost}]}
+    quote_width = """() => {
+      const range = new Range(), text = document.querySelector('h1 a').nextSibling;
+      range.setStart(text, 0);
+      range.setEnd(text, 1);
+      return range.getBoundingClientRect().width / parseFloat(getComputedStyle(text.parentNode).fontSize);
+    }"""
+
+    def prepare(answer: dict) -> None:
+        answer.update(change=change, revenue_by_day=[1, 2, 3], revenue_by_day_before=[3, 2, 1])
+        next(kpi for kpi in answer["kpis"] if kpi["id"] == "repeat_rate").update(value=0.31, previous=0.3)
+
+    with Visit(place) as visit:
+        declare(visit.page, STATES)
+        alter(visit, "overview", prepare)
+        page = visit.open("overview", ".by-day svg text").page
+        headline = plain(visit.text("h1"))
+        expect(headline == "Revenue fell 273 (62%), with −115 from the region “Shandong”.", f"it says {headline!r}")
+        expect("Shandong 250 → 135 −115 HE 250" in plain(visit.text(".movers")), "the regions' rows differ from it")
+        amounts = [count(text) for text in page.locator(".waterfall b").all_inner_texts()]
+        expect(amounts[0] == sum(amounts[1:]), f"the waterfall has {amounts}")
+        expect("1 pt was" in plain(visit.text(".figures")), "one point is a plural")
+        expect(page.locator(".by-day svg text", has_text=re.compile(r"[a-z] \d")).count() == 3, "a day has no date")
+        expect(page.evaluate(quote_width) < 0.7, "a quote is as wide as a Chinese character")
+        expect_text(visit, ".card-head a[href*=follow-up]", "View all")
+        visit.quiet()
+        page.unroute_all(behavior="ignoreErrors")
 
 
 def own_the_chinese_headline_names_the_field_first(place: Place) -> None:
@@ -203,7 +241,7 @@ def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
         shorter = {"from": "2025-02-01", "to": "2025-02-28"}
         alter(visit, "overview", lambda x: (x["kpis"][0].update(flat), x.update(filter=selection, comparison=shorter)))
         words = visit.open("overview", ".by-day .plot").text(".figure:first-child")
-        expect("unchanged" in words and "Adjusted for" in words, f"the tile says {words!r}")
+        expect("was 2,800 unchanged was 3,000 if scaled to 30 days" in plain(words), f"the tile says {words!r}")
         flat["like_for_like"] = None
         visit.open("overview?case=0").answered("case=0")
         words = visit.text(".figure:first-child")
