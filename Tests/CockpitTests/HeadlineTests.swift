@@ -88,7 +88,7 @@ import Testing
 
     @Test func aMoveDoesNotExplainGrowthEverywhere() throws {
         let shop = try chain { _, usual in (usual == "a" ? "new" : usual, 130) }
-        #expect(try headlines(shop) == (["rose"], "<li>Revenue rose 27,900.00 USD (30.0%).</li>"))
+        #expect(try headlines(shop) == (["rose"], "<li>Revenue rose 27,900.00 USD (30.0%) on the month before.</li>"))
     }
     #endif
 
@@ -142,6 +142,7 @@ import Testing
         let report = try shop.text("/v1/report", ["month": "2025-12"])
         #expect(report.contains("Revenue was 12,400.00 USD, the same per day as in November 2025."))
         #expect(!report.contains("+3.3%") && report.contains("adjusted for 31 days against 30"))
+        #expect(report.contains("0.0%</span><br><small>12,400.00 → 12,400.00</small>"))
     }
 
     /// 280 customers pay 50 once a month. November has 30 days, and December has 31.
@@ -196,11 +197,11 @@ import Testing
         options.guestSales = { [TestShop.now - 40 * TestShop.day: (3, 70_000), TestShop.now: (1, 500)] }
         let report = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report")
         #expect(
-            report.contains("<li>Revenue without guests fell 46,500.00 USD (50.0%).")
+            report.contains("<li>Revenue without guests fell 46,500.00 USD (50.0%) on the month before.")
                 && report.contains("out at least 700.00 USD"))
         let filtered = try TestShop(Cockpit(shop.cockpit.shards, options)).text("/v1/report", ["where": "customer.vip"])
         #expect(
-            filtered.contains("<li>Revenue without guests fell 46,500.00 USD (50.0%).")
+            filtered.contains("<li>Revenue without guests fell 46,500.00 USD (50.0%) on the month before.")
                 && filtered.contains("no filter can select"))
     }
     #endif

@@ -108,14 +108,17 @@ import Testing
     @Test func theDefaultIsTheLastWholeMonth() throws {
         let html = try smallShop().text("/v1/report")
         #expect(html.contains("<title>Monthly report 2026-01</title>") && !html.contains("class=\"caution\""))
-        #expect(html.contains("Revenue fell 500.00 USD (25.0%), with −750.00 USD from the customer “g”."))
+        #expect(
+            html.contains(
+                "Revenue fell 500.00 USD (25.0%) on the month before, with −750.00 USD from the customer “g”."))
         #expect(html.contains("Revenue was 1,500.00 USD."))
         #expect(html.contains("Orders without a customer"))
         #expect(html.contains("New customers brought in 250.00 USD, which is 16.7% of"))
         #expect(html.contains("grew from 1 to 2 customers."))
         #expect(
             rows(html) == [
-                "New|1|+250.00", "Came back|0|0.00", "Kept buying|2|+110.00", "Did not buy this period|4|−860.00",
+                "New|1|+250.00", "Did not buy in the earlier period|0|0.00", "Kept buying|2|+110.00",
+                "Did not buy this period|4|−860.00",
                 "h|0.00|250.00|+250.00", "ann@shop.example|100.00|250.00|+150.00", "g|750.00|0.00|−750.00",
                 "b|60.00|0.00|−60.00", "d|1,040.00|1,000.00|−40.00", "e|25.00|0.00|−25.00", "f|25.00|0.00|−25.00",
                 "Revenue|1,500.00|2,000.00|−25.0%", "Orders|4|6|−33.3%", "Average order|375.00|333.33|+12.5%",
@@ -130,7 +133,7 @@ import Testing
     @Test(arguments: ["zh", "zh-CN"]) func theChineseReportHasNoEnglishText(language: String) throws {
         let html = try smallShop().text("/v1/report", ["lang": language])
         #expect(html.contains("<html lang=\"zh-CN\">") && html.contains("本月净收入 1,500.00 USD。"))
-        #expect(html.contains("净收入减少 500.00 USD（25.0%），其中客户“g” −750.00 USD。"))
+        #expect(html.contains("净收入比上月减少 500.00 USD（25.0%），其中客户“g” −750.00 USD。"))
         #expect(rows(html).contains("贵宾|33.3%|2|+1|1|0") && rows(html).contains("流失|16.7%|1|+1|1|0"))
         let text = String(html.split(separator: "<body>")[1]).replacing(/<[^>]*>/, with: " ")
         let ids: Set<String> = ["ann", "shop", "example", "b", "d", "e", "f", "g", "h"]
@@ -149,7 +152,8 @@ import Testing
 
     @Test func anUnfinishedMonthIsComparedWithTheSameNumberOfDays() throws {
         let html = try smallShop().text("/v1/report", ["month": "2026-02"])
-        #expect(html.contains("This month is not over yet. Its figures run through 24 Feb 2026"))
+        #expect(html.contains("The figures cover this month only through 24 Feb 2026"))
+        #expect(html.contains("Each bar covers its month through day 24."))
         #expect(rows(html).contains("Revenue|70.00|500.00|−86.0%"))
     }
 

@@ -208,7 +208,10 @@ import Testing
         add(60, daysAgo: 40, 100 + extra, basket)
         add(60, daysAgo: 40, 100, ["Coffee"])
         let shop = try makeShop(orders)
-        let end = hasFilters ? "(55.0%)" : "(55.6%), with −18,000.00 USD from the product “Coffee”"
+        let end =
+            hasFilters
+            ? "(55.0%) on the month before"
+            : "(55.6%) on the month before, with −18,000.00 USD from the product “Coffee”"
         #expect(try opening(shop) == "<li>Revenue fell 18,000.00 USD \(end).</li>")
         #expect(try shop.text("/v1/report").contains("Coffee") == !hasFilters)
     }
@@ -222,11 +225,13 @@ import Testing
             return orders
         }
         let shop = try makeShop(orders(january: 100))
-        #expect(try opening(shop).contains("fell 3,000.00 USD (60.0%), with −3,000.00 USD from the customer “c20”."))
+        #expect(
+            try opening(shop).contains(
+                "fell 3,000.00 USD (60.0%) on the month before, with −3,000.00 USD from the customer “c20”."))
         #expect(try !shop.text("/v1/report").contains("usual variation"))
         #expect(try shop.text("/v1/revenue").contains("\"within_noise\":true,\"large_change\":true"))
         let replaced = try makeShop(orders(january: 60) + [Order(daysAgo: 40, customer: 21, amount: 2_500)])
-        #expect(try opening(replaced) == "<li>Revenue fell 1,300.00 USD (26.0%).</li>")
+        #expect(try opening(replaced) == "<li>Revenue fell 1,300.00 USD (26.0%) on the month before.</li>")
     }
 
     @Test func theReportHasOnlyNamesAndAViewerGetsNone() throws {

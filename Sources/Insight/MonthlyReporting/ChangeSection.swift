@@ -16,10 +16,11 @@ struct ChangeSection {
         guard let first = change.headline.first else { return nil }
         let subject = change.subject.hasSuffix("guests") ? "revenue_without_guests" : "revenue"
         let values = [
-            "what": words.pageText("shift.subject.\(subject)"), "x": words.money(Double(abs(change.total.difference))),
+            "what": words.pageText("shift.subject.\(subject)") + words.pick("", "比上月"),
+            "x": words.money(Double(abs(change.total.difference))),
             "share": words.percent(abs(change.plainGrowth)),
         ]
-        var sentence = words.pageText("shift.\(first.phrase)", values)
+        var sentence = words.pageText("shift.\(first.phrase)", values) + words.pick(" on the month before", "")
         if change.headline.last?.phrase == "but.guests" { sentence += words.pageText("shift.but.guests") }
         if let cause = change.leadingCause {
             let amount = "\(words.amount(Double(cause.difference), isSigned: true)) \(words.currency)"

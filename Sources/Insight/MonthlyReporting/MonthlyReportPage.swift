@@ -128,8 +128,8 @@ package struct MonthlyReportPage {
             let last = words.date(days.upperBound)
             texts.append(
                 words.pick(
-                    "This month is not over yet. Its figures run through \(last), and the other months are limited to the same number of days.",
-                    "本月尚未结束，统计到 \(last)；其他月份也只取相同的天数。"))
+                    "The figures cover this month only through \(last), and the other months are limited to the same number of days.",
+                    "本月只统计到 \(last)；其他月份也只取相同的天数。"))
         }
         let opening = report.aggregates.days.opening
         if days.lowerBound < opening && opening <= days.upperBound {
@@ -163,7 +163,12 @@ package struct MonthlyReportPage {
                 label: words.shortMonth(of: month.lowerBound),
                 year: date.month == 1 || month == months.first ? String(date.year) : nil)
         }
-        return content + [ReportCharts.bars(bars, title: words.pick("Revenue by month", "每月收入"))]
+        content.append(ReportCharts.bars(bars, title: words.pick("Revenue by month", "每月收入")))
+        if !report.period.isComplete {
+            let last = days.length
+            content.append(.note(words.pick("Each bar covers its month through day \(last).", "每月只统计前 \(last) 天。")))
+        }
+        return content
     }
 
     /// The metrics that have a value for the report's month.
@@ -172,7 +177,8 @@ package struct MonthlyReportPage {
     }
 
     func format(_ metric: MonthlyReport.Metric, _ value: Double) -> String {
-        metric.isRate ? words.percent(value) : metric.isMoney ? words.amount(value) : words.count(Int64(value))
+        metric.isRate
+            ? words.percent(value) : metric.isMoney ? words.amount(value) : words.count(Int64(value.rounded()))
     }
 
     private var metrics: [Markup] {
@@ -196,8 +202,9 @@ package struct MonthlyReportPage {
         let lengths = compared.filter { $0.length != days.length }.map {
             let (month, common) = (words.month(of: $0.lowerBound), min($0.length, days.length))
             return words.pick(
-                "The changes from \(month) are adjusted for \(days.length) days against \($0.length). Sums are compared per day, and buyers and their repeat orders over the first \(common) days.",
-                "与 \(month)相比的变化已按天数（\(days.length) 天对 \($0.length) 天）折算：总量按日均比较，下单客户和复购按前 \(common) 天比较。")
+                "The changes from \(month) are adjusted for \(days.length) days against \($0.length). Earlier sums and churn are scaled to \(days.length) days, and buyers and their repeat orders are compared over the first \(common) days.",
+                "与 \(month)相比的变化已按天数（\(days.length) 天对 \($0.length) 天）折算：此前的总量和流失率折算为 \(days.length) 天，下单客户和复购按前 \(common) 天比较。"
+            )
         }
         return ["<div class=\"block\">\(table)\(lengths.map(Markup.note))</div>\n"]
     }
@@ -212,10 +219,14 @@ package struct MonthlyReportPage {
         guard let (now, value) = report.likeForLike(metric, since: month), metric.isRate || value > 0 else {
             return nil
         }
-        let difference = metric.isRate ? now - value : now / value - 1
+        // As on the overview, a rate changes by the difference between the rounded figures.
+        let tenthsOfPoints: Double = (now * 1_000).rounded() - (value * 1_000).rounded()
+        let difference = metric.isRate ? tenthsOfPoints / 1_000 : now / value - 1
         let change = metric.isRate ? words.points(difference) : words.percent(difference, isSigned: true)
         let tone: Markup = abs(difference) < 0.0005 ? "" : (difference > 0) == (metric != .churnRate) ? "good" : "bad"
-        return "<span class=\"\(tone)\">\(change)</span>"
+        let isAdjusted = month.length != days.length && metric != .averageOrder
+        let basis: Markup = isAdjusted ? "<br><small>\(format(metric, value)) → \(format(metric, now))</small>" : ""
+        return "<span class=\"\(tone)\">\(change)</span>\(basis)"
     }
 
     private func mark(_ origin: MonthlyReport.Origin) -> Markup {
@@ -324,7 +335,7 @@ package struct MonthlyReportPage {
         let horizon = Int(accuracy.horizon)
         let recallNote = accuracy.earlyRecall.map {
             words.pick(
-                "Together, the warnings came early for \(words.percent($0)) of the yearly spend of the regular customers who stopped ordering. Early means within two of their usual gaps and 14 days.",
+                "Together, the warnings came early for \(words.percent($0)) of the yearly spend of the regular customers who stopped ordering. For a customer who orders every 30 days, early means within 74 days of the last order: twice the usual gap, plus 14 days.",
                 "停止下单的复购客户中，按年消费计共有 \(words.percent($0)) 被及早预警。“及早”指上次下单后两个平常间隔加 14 天以内。")
         }
         let laterPeriodNote = words.pick(
