@@ -1,5 +1,5 @@
-import Engine
 // Tests the reports on any two dates. Today is 2026-02-25, so the dates are 13 to 9 days ago.
+import Engine
 import HTTPServer
 import Testing
 

@@ -97,7 +97,7 @@ def own_ranks_decide_and_not_names(place: Place) -> None:
     with Visit(place) as visit:
         alter(visit, "names", rerank)
         visit.open("overview")
-        expect_text(visit, ".figure:nth-child(2)", "Lost customers")
+        expect_text(visit, ".figure:nth-child(2)", "Customers in Lost")
         visit.open("tiers", "main tbody")
         rows = visit.page.locator(".rungs tbody .rung").all_inner_texts()
         expect(rows == ["Lost", "Ordinary", "High value", "Potential"], f"the order is {rows}")
