@@ -161,7 +161,7 @@ import Testing
         let shop = try smallShop(hasHistory: false)
         let first = ["b", "c", "d"].map { change("2025-11-30", $0, nil, "other") }
         let moves = [change("2026-02-10", "b", "other", "lost"), change("2026-02-25", "c", "other", "lost")]
-        try addHistory(to: shop, first + moves, counts: ["other": 1, "lost": 2])
+        try addHistory(to: shop, first + moves, counts: ["other": 2, "lost": 1])
         let html = try shop.text("/v1/report", ["month": "2026-02"])
         #expect(html.contains("Customers on 24 Feb 2026"))
         #expect(rows(html).contains("Lost|33.3%|1|+1|1|0"))
