@@ -17,7 +17,7 @@ def open_segment(visit: Visit, segment: dict[str, object], **session: object) ->
     visit.page.route("**/v1/segments", lambda r: r.fulfill(json={"segments": [segment]}))
     # The stand-in cannot read every rule, so it lists all customers.
     everybody = f"{visit.place.base}v1/customers"
-    visit.page.route("**/v1/customers?where=*", lambda r: r.fulfill(response=r.fetch(url=everybody)))
+    visit.page.route("**/v1/customers?where=*", lambda r: r.continue_(url=everybody))
     visit.open(f"customers?segment={segment['name']}")
 
 
