@@ -209,7 +209,8 @@ def check(place: Place, orders: Orders) -> None:
         reading = visit.open("operations", ".reading").text()
         expect(f"add up to €{sum(order[2] for order in orders):,}.00" in reading, "the orders' total is missing")
         expect(re.search(r"Row \d+: amount (\S+)\s+= €\1", reading), "no order is worked out")
-        expect(re.search(r"Order time\s+date\s+Amount\s+amount\s+Customer or order detail\s+region", reading), "roles are missing")
+        roles = r"Order time\s+date\s+Amount\s+amount\s+Customer or order detail\s+region"
+        expect(re.search(roles, reading), "roles are missing")
         visit.quiet()
     for language, width in (("en-US", 1280), ("zh-CN", 390)):
         with Visit(place, language, width=width) as visit:
