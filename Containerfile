@@ -1,4 +1,4 @@
-# Builds the Debian package on Debian 13, and an image that holds it (docs/tasks/run-in-a-container.md).
+# Builds the Debian package on Debian 13, and an image that holds it (docs/start/container.md).
 ARG DEBIAN_IMAGE=docker.io/library/debian:13-slim
 ARG SWIFT_IMAGE=docker.io/library/swift:6.3.1-bookworm
 

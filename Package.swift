@@ -1,5 +1,5 @@
 // swift-tools-version: 6.2
-// rfmd's targets and the dependencies between them (docs/ARCHITECTURE.md describes them).
+// rfmd's targets and the dependencies between them (docs/development/architecture.md describes them).
 import PackageDescription
 
 /// The Makefile sets this for the optimised build (docs/development/testing.md).

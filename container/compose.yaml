@@ -1,4 +1,4 @@
-# Runs rfmd beside Kafka (docs/tasks/run-in-a-container.md). A single broker without authentication is only for trials.
+# Runs rfmd beside Kafka (docs/start/container.md). A single broker without authentication is only for trials.
 services:
   kafka:
     image: docker.io/apache/kafka:4.3.1

@@ -1,4 +1,4 @@
-// Shows what the rows of an upload were taken to mean, and lets the manager correct or confirm it (docs/meaning.md).
+// Shows what the rows of an upload were taken to mean, and lets the manager correct or confirm it (docs/orders/import.md).
 import { h, t, card, totalMoney, expander, plainTable } from './ui.js';
 import { dropDown } from './selection.js';
 import { tableName } from './source.js';

@@ -23,7 +23,9 @@ extension TransportTests {
             let daemon = try DaemonProcess(fixture.yaml).awaitReady()
             let sender = try fixture.start()
             try fixture.database.run("CREATE TABLE customers AS SELECT 'bob' AS id, 'bob@shop.example' AS email")
-            let queries = try Repository.text("docs/profiles.md").matches(of: /\nSELECT [^;]+;/).map { String($0.0) }
+            let queries = try Repository.text("docs/events/profiles.md").matches(of: /\nSELECT [^;]+;/).map {
+                String($0.0)
+            }
             try #require(queries.count == 3)
             for (query, rows) in zip(queries, ["potential|3|52.50", "ann|31.50", "bob@shop.example|potential"]) {
                 try fixture.awaitRows(rows, of: query)

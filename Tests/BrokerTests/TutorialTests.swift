@@ -1,4 +1,5 @@
-// Runs the commands in docs/tutorial.md against a real broker, and compares their output with what the page shows.
+// Runs the commands in docs/start/tutorial.md against a real broker, and compares their output with what the page
+// shows.
 import Foundation
 import KafkaTransport
 import TestSupport
@@ -175,7 +176,7 @@ extension BrokerTests {
             try cluster.start()
             let address = "127.0.0.1:\(try reservePort())"
             let reader = try TutorialReader(
-                try Repository.text("docs/tutorial.md").replacing("localhost:9092", with: cluster.bootstrap)
+                try Repository.text("docs/start/tutorial.md").replacing("localhost:9092", with: cluster.bootstrap)
                     .replacing("127.0.0.1:9470", with: address))
 
             // The test has its own binary and its own broker, so it skips the two steps that provide them.

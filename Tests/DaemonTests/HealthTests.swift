@@ -111,6 +111,6 @@ import Testing
 
     @Test(arguments: HealthProblem.Kind.allCases) func thePageAndTheManualExplain(kind: HealthProblem.Kind) throws {
         #expect(try Repository.text("Sources/Page/en.json").contains("\"trouble.\(kind.rawValue)\""))
-        #expect(try Repository.text("docs/tasks/monitor.md").contains("| `\(kind.rawValue)` |"))
+        #expect(try Repository.text("docs/operate/monitor.md").contains("| `\(kind.rawValue)` |"))
     }
 }

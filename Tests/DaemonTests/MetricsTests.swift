@@ -253,22 +253,24 @@ import Testing
     #endif
 
     @Test func manualDocumentsEveryMetricAndAlert() throws {
-        let page = try Repository.text("docs/metrics.md")
+        let page = try Repository.text("docs/reference/metrics.md")
         for name in names(Self.text(isServed: true) + (try receiverText())) where name.hasPrefix("rfmd_") {
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
-            #expect(page.contains("`\(family)`") || page.contains("`\(family){"), "docs/metrics.md: \(family)")
+            #expect(
+                page.contains("`\(family)`") || page.contains("`\(family){"), "docs/reference/metrics.md: \(family)")
         }
-        let manual = try Repository.text("docs/cockpit.md")
+        let manual = try Repository.text("docs/cockpit/views.md")
         for name in names(Self.cockpitText) where name.hasPrefix("rfmd_") {
             let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
-            #expect(manual.contains("`\(family)`") || manual.contains("`\(family){"), "docs/cockpit.md: \(family)")
+            #expect(
+                manual.contains("`\(family)`") || manual.contains("`\(family){"), "docs/cockpit/views.md: \(family)")
         }
         let alerts = try Repository.text("docs/alerts/rfmd.rules.yml").matches(of: #/alert: (\w+)/#).map {
             String($0.1)
         }
         #expect(alerts.count >= 9)
         let rules = try Repository.text("docs/alerts/rfmd.rules.yml")
-        let runbook = try Repository.text("docs/tasks/monitor.md")
+        let runbook = try Repository.text("docs/operate/monitor.md")
         for alert in alerts {
             #expect(runbook.contains("| <a id=\"\(alert)\"></a>`\(alert)` |"), "monitor.md has no row for \(alert)")
             #expect(rules.contains("tasks/monitor.md#\(alert)\""))

@@ -1,4 +1,5 @@
-// Tests which ids a refusal reaches after an erasure or a merge. The oracle relies on the example in docs/consent.md.
+// Tests which ids a refusal reaches after an erasure or a merge. The oracle relies on the example in
+// docs/people/consent.md.
 import TestSupport
 import Testing
 

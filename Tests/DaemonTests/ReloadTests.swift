@@ -71,8 +71,8 @@ import Worker
     @Test(arguments: [
         ("workers: 1", "partitions: 3", "'partitions: 3' needs a move, because the topics have 12"),
         ("emit_from: earliest", "emit_from: first-start", "emit_from is fixed at the first start"),
-        ("group: g", "group: h", "take the state along as docs/tasks/move.md"),
-        ("tier: tiers", "tier: tiers, journal: other", "take the state along as docs/tasks/move.md"),
+        ("group: g", "group: h", "take the state along as docs/operate/move.md"),
+        ("tier: tiers", "tier: tiers, journal: other", "take the state along as docs/operate/move.md"),
         ("folder: /tmp", "folder: /var/tmp", "move everything in /tmp to /var/tmp"),
     ]) func noRestartIsAdvisedWhereItWouldNotHelp(old: String, new: String, advice: String) throws {
         let found = try problems((old, new), ("instance: a", "instance: b"))
@@ -83,7 +83,7 @@ import Worker
         let advice = "these keys are only read at start-up: workers. Restart rfmd, or revert them"
         #expect(try problems(("workers: 1", "workers: 2")) == [advice])
         #expect(
-            try problems(("b:9092", "c:9092")).first?.contains("another cluster, follow docs/tasks/move.md") == true)
+            try problems(("b:9092", "c:9092")).first?.contains("another cluster, follow docs/operate/move.md") == true)
         #expect(try problems(("workers: 1", "partitions: 12")) == [])
     }
 

@@ -1,4 +1,4 @@
-// Tests which command rfmd names for each loss in the table of docs/tasks/recover.md, and how it spells that command.
+// Tests which command rfmd names for each loss in the table of docs/operate/recover.md, and how it spells that command.
 import Daemon
 import Folders
 import Testing

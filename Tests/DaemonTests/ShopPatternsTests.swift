@@ -32,21 +32,21 @@ import Testing
     @Test(arguments: patterns) func applyingTheSuggestedLineRemovesTheAdvice(section: String, record: String) throws {
         let records = [ShopPatternsTests.row(1, #","email":"ann@example.com""#), record]
         let output = try validate("format: debezium", records)
-        #expect(output.components(separatedBy: "docs/mapping.md#").count == 2, "\(output)")
-        #expect(output.contains("docs/mapping.md#\(section)"))
+        #expect(output.components(separatedBy: "docs/orders/mapping.md#").count == 2, "\(output)")
+        #expect(output.contains("docs/orders/mapping.md#\(section)"))
         let heading = "### " + section.replacing("-", with: "[- ]")
-        #expect(try Repository.text("docs/mapping.md").lowercased().contains(Regex(heading)))
+        #expect(try Repository.text("docs/orders/mapping.md").lowercased().contains(Regex(heading)))
         let line = try #require(output.split(separator: "\n").last).trimmingCharacters(in: .whitespaces)
         let isField = output.replacing("\n", with: " ").contains("input's fields")
         let corrected = try validate("format: debezium, \(isField ? "fields: { \(line) }" : line)", records)
-        #expect(!corrected.contains("docs/mapping.md#"), "\(corrected)")
+        #expect(!corrected.contains("docs/orders/mapping.md#"), "\(corrected)")
     }
     #endif
 
     @Test(arguments: ["format: debezium", "format: debezium, intake: true"])
     func aSkippedDeletionIsPointedOut(input: String) throws {
         let records = [ShopPatternsTests.row(1), #"{"op":"d","before":{"order_id":1},"after":null}"#]
-        #expect(try validate(input, records).contains("docs/mapping.md#deleted-orders"))
+        #expect(try validate(input, records).contains("docs/orders/mapping.md#deleted-orders"))
     }
 
     @Test(arguments: [("debezium", "unit: any, zone: input }"), ("jdbc", "unit: any }")])
@@ -61,6 +61,6 @@ import Testing
             ShopPatternsTests.row(1, #","email":"none@shop.de","paid_at":"2025-01-04T10:00:00Z","parent_id":0"#),
             ShopPatternsTests.row(2, customer: 8, #","email":"none@shop.de","deleted_at":null"#),
         ]
-        #expect(try !validate("format: debezium", records).contains("docs/mapping.md#"))
+        #expect(try !validate("format: debezium", records).contains("docs/orders/mapping.md#"))
     }
 }

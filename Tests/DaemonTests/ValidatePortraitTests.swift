@@ -26,7 +26,7 @@ import Testing
         let lines = result.outputText.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
         let expected = [
             "region Ohio /traits/address/state", "born (cleared) /traits/birthday", "points 2.5 /traits/points",
-            "email (hidden) /traits/email", "dropped 1 unusable value see docs/portraits.md",
+            "email (hidden) /traits/email", "dropped 1 unusable value see docs/rules/portraits.md",
             "product A, B /properties/products/*/sku", "action cart /event", "1 profile",
         ]
         for line in expected { #expect(lines.contains(line), "\(result.outputText)") }

@@ -280,7 +280,7 @@ import Worker
         #expect(text.contains(#"rfmd_deliver_orphaned_expiry_timestamp_seconds{destination="crm"} 9\#n"#))
         #expect(try Promtool.run(["check", "metrics"], input: text) == "")
         func names(_ text: String) -> Set<Substring> { Set(text.matches(of: /rfmd_deliver_[a-z_]+/).map(\.output)) }
-        #expect(names(text) == names(try Repository.text("docs/metrics.md")))
+        #expect(names(text) == names(try Repository.text("docs/reference/metrics.md")))
         #expect(names(text).isSuperset(of: names(try Repository.text("docs/alerts/rfmd.rules.yml"))))
     }
 }

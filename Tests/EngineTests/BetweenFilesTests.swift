@@ -1,4 +1,4 @@
-// Tests a shop that lives on files, with the examples of docs/uploads.md, "Between two files". Day 0 is a Monday.
+// Tests a shop that lives on files, with the examples of docs/orders/files.md, "Between two files". Day 0 is a Monday.
 import Model
 import Rules
 import Testing

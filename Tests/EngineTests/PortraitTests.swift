@@ -290,8 +290,8 @@ extension Engine {
         #expect(refused > customer.count)
     }
 
-    /// Uses the example from docs/portraits.md. Allocated memory is measured as the bytes that `malloc` has handed out,
-    /// plus the block table.
+    /// Uses the example from docs/rules/portraits.md. Allocated memory is measured as the bytes that `malloc` has
+    /// handed out, plus the block table.
     @Test func theSizeFormulaIsCloseToTheAllocatedMemory() throws {
         let names = (0..<5).map { PortraitSchema.Attribute("a\($0)", .text) }
         let engine = Engine(try ruleset([:], PortraitSchema(attributes: names, dimensions: ["category"])))

@@ -21,7 +21,7 @@ ON_VOLUME = ["run", "--rm", "-i", "--network", "none", "-v", "rfmd:/data", IMAGE
 
 def documented(start: str, phrase: str) -> list[str]:
     """Returns the words after `start` in the manual's only command that begins so and contains `phrase`."""
-    lines = (ROOT / "docs/tasks/run-in-a-container.md").read_text().replace("\\\n", "").splitlines()
+    lines = (ROOT / "docs/start/container.md").read_text().replace("\\\n", "").splitlines()
     (line,) = (line for line in lines if line.startswith(start) and phrase in line)
     return shlex.split(line.removeprefix(start))
 

@@ -1,4 +1,4 @@
-// Checks that the example in docs/mapping.md is correct, and that every format and mapping key is documented.
+// Checks that the example in docs/orders/mapping.md is correct, and that every format and mapping key is documented.
 import Foundation
 import Intake
 import Settings
@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct MappingDocumentationTests {
     private func blocks(_ language: String) throws -> [String] {
-        try Repository.text("docs/mapping.md").components(separatedBy: "```\(language)\n").dropFirst().map {
+        try Repository.text("docs/orders/mapping.md").components(separatedBy: "```\(language)\n").dropFirst().map {
             $0.components(separatedBy: "\n```")[0]
         }
     }
@@ -23,7 +23,7 @@ import Testing
 
     /// Returns the YAML blocks below a heading, up to the next heading.
     private func recipes(_ heading: String) throws -> [String] {
-        let section = try Repository.text("docs/mapping.md").components(separatedBy: "\n### \(heading)\n")[1]
+        let section = try Repository.text("docs/orders/mapping.md").components(separatedBy: "\n### \(heading)\n")[1]
         return section.components(separatedBy: "\n#")[0].components(separatedBy: "```yaml\n").dropFirst().map {
             $0.components(separatedBy: "\n```")[0]
         }
@@ -128,9 +128,9 @@ import Testing
         }
     }
 
-    /// Every key that a mapping may contain must appear in docs/mapping.md.
+    /// Every key that a mapping may contain must appear in docs/orders/mapping.md.
     @Test func everyMappingKeyIsDocumented() throws {
-        let text = try Repository.text("docs/mapping.md")
+        let text = try Repository.text("docs/orders/mapping.md")
         let reader = try Repository.text("Sources/Config/Settings/Loader/MappingReader.swift")
         let keys = Set(
             reader.matches(
@@ -141,7 +141,7 @@ import Testing
             })
         #expect(keys.count > 15)
         for key in keys {
-            #expect(text.contains(try Regex("[`{ ]\(key)[`:]")), "docs/mapping.md does not mention '\(key)'")
+            #expect(text.contains(try Regex("[`{ ]\(key)[`:]")), "docs/orders/mapping.md does not mention '\(key)'")
         }
     }
 }

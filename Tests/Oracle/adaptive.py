@@ -1,4 +1,4 @@
-"""The preset `adaptive` (docs/rules.md), in the form that configuration.py reads."""
+"""The preset `adaptive` (docs/rules/language.md), in the form that configuration.py reads."""
 
 
 def stage(name, severity, risk, guard, horizons, silence, gaps, regulars=""):

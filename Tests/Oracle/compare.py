@@ -193,7 +193,7 @@ def simple(event, episodes):
 
 def close(ours, theirs, soft):
     """The same but for a millisecond, where activity decides, and for what is told of activity: that is not compared
-    exactly (docs/rules.md)."""
+    exactly (docs/rules/language.md)."""
     if not set(ours["rule"].values() if "rule" in ours else [ours["ladder"]]) & soft:
         return False
     return close_values(ours, theirs, ours["decided_at"] != theirs["decided_at"])

@@ -1,4 +1,4 @@
-"""Compares `rfmd replay` with an oracle of docs/sources.md, on shops whose orders stop now and then.
+"""Compares `rfmd replay` with an oracle of docs/orders/sources.md, on shops whose orders stop now and then.
 
     compare_silence.py --binary RFMD --seed N [--seeds COUNT]
 

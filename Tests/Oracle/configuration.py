@@ -10,7 +10,7 @@ from rules import Rule, parse_duration
 from scores import MODEL_FEATURES, Scorer
 from stability import Stability
 
-# The preset `four-tier` (docs/rules.md).
+# The preset `four-tier` (docs/rules/language.md).
 FOUR_TIER = {
     "ladders": [
         {"name": "tier", "hold": "30d", "rungs": [

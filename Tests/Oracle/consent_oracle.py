@@ -1,5 +1,5 @@
-"""Extends the identity oracle with refusals that travel between people and addresses (docs/consent.md), and with
-anonymous calls (docs/visitors.md)."""
+"""Extends the identity oracle with refusals that travel between people and addresses (docs/people/consent.md), and with
+anonymous calls (docs/people/identity.md)."""
 from collections import defaultdict
 from dataclasses import replace
 
@@ -41,7 +41,7 @@ class ConsentOracle(IdentityOracle):
     def _read_feedback(self, record: dict) -> Event:
         event = super()._read_feedback(record)
         name, event.is_unsubscribe = event.customer_id, bool(event.attributes)
-        # The spelling of an erased id is not new. Only the refusal of its record is kept (docs/erasure.md).
+        # The spelling of an erased id is not new. Only the refusal of its record is kept (docs/people/erasure.md).
         is_erased = name in self.people.erasures and self.people.erasures[name].returned_at is None
         if event.attributes and name not in self.addresses and name not in self.people.merged_into and not is_erased:
             event.customer_id = plain(name)
@@ -208,7 +208,7 @@ class ConsentOracle(IdentityOracle):
         self._record(survivor.id)
 
     def _statements_after_erasure(self, names: list[str]) -> dict[str, Statement]:
-        """docs/consent.md, "After an erasure": the latest refusal under any id stands, unless a later grant came from
+        """docs/people/consent.md, "After an erasure": the latest refusal under any id stands, unless a later grant came from
         an id that had refused before."""
         said: dict[str, list[Statement]] = defaultdict(list)
         for name in names:

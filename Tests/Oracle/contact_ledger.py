@@ -1,4 +1,4 @@
-"""The contact ledger (docs/consent.md)."""
+"""The contact ledger (docs/people/consent.md)."""
 from collections import defaultdict
 from dataclasses import replace
 

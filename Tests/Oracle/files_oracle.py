@@ -1,4 +1,4 @@
-"""Extends the playbook oracle with a shop that lives on files (docs/uploads.md, "Between two files")."""
+"""Extends the playbook oracle with a shop that lives on files (docs/orders/files.md, "Between two files")."""
 from business_days import DAY, NEVER
 from oracle import stamp
 from playbook_oracle import PlaybookOracle

@@ -1,4 +1,4 @@
-"""Holds (docs/rules.md): an order that does not count keeps back downgrades and warnings for a while."""
+"""Holds (docs/rules/language.md): an order that does not count keeps back downgrades and warnings for a while."""
 from dataclasses import dataclass
 
 from scores import history_of

@@ -1,4 +1,4 @@
-"""Who is merged into whom, and who is erased (docs/identity.md and docs/erasure.md)."""
+"""Who is merged into whom, and who is erased (docs/people/identity.md and docs/people/erasure.md)."""
 import re
 from dataclasses import dataclass
 from fnmatch import fnmatchcase

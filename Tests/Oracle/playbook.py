@@ -1,4 +1,4 @@
-"""The settings of playbooks, and the arm and time of entry that follow from them (docs/playbooks.md)."""
+"""The settings of playbooks, and the arm and time of entry that follow from them (docs/cockpit/campaigns.md)."""
 import ctypes
 from dataclasses import dataclass
 from fractions import Fraction

@@ -1,4 +1,4 @@
-"""Extends the portrait oracle with playbooks and feedback (docs/playbooks.md)."""
+"""Extends the portrait oracle with playbooks and feedback (docs/cockpit/campaigns.md)."""
 import json
 import re
 from collections import defaultdict

@@ -1,4 +1,4 @@
-"""Extends the oracle with profile events, portraits, tags and the `consents` field (docs/portraits.md)."""
+"""Extends the oracle with profile events, portraits, tags and the `consents` field (docs/rules/portraits.md)."""
 import json
 from contextlib import suppress
 from copy import copy

@@ -1,4 +1,4 @@
-"""Extends the rule language with attributes, `top`, order filters, actions and `in` (docs/portraits.md)."""
+"""Extends the rule language with attributes, `top`, order filters, actions and `in` (docs/rules/portraits.md)."""
 import re
 from fractions import Fraction
 

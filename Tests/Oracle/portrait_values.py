@@ -1,4 +1,4 @@
-"""Converts the JSON values of attributes and dimensions to their declared types (docs/portraits.md)."""
+"""Converts the JSON values of attributes and dimensions to their declared types (docs/rules/portraits.md)."""
 import re
 from datetime import date
 from fractions import Fraction

@@ -1,4 +1,4 @@
-"""Keeps every state of each customer's profile while an oracle runs (docs/profiles.md)."""
+"""Keeps every state of each customer's profile while an oracle runs (docs/events/profiles.md)."""
 from collections import defaultdict
 from dataclasses import dataclass
 from typing import NamedTuple

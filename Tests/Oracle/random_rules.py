@@ -11,7 +11,7 @@ EQUALITIES = ["==", "!="]
 
 
 class RuleMaker:
-    """Makes rules that rfmd must accept (docs/rules.md, what is refused): in a comparison at most one feature that
+    """Makes rules that rfmd must accept (docs/rules/language.md, what is refused): in a comparison at most one feature that
     time changes, multiplied or divided by what time does not change."""
 
     def __init__(self, random, half_lives):

@@ -156,7 +156,7 @@ class Moment:
         return [name for name, rule in RAISED.items() if rule.holds(self)]
 
     def feature(self, name: str, window: int | None) -> Value:  # pylint: disable=too-many-return-statements
-        """docs/rules.md."""
+        """docs/rules/language.md."""
         kept, days = self.customer.kept, window or 0
         if name in LADDERS:
             return self.rung(name)

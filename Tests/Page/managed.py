@@ -53,7 +53,7 @@ def offers(sent: list[dict]) -> dict[str, str]:
 
 
 def seconds_until_entry(playbook: str, customer: str) -> float:
-    """Each customer enters at their own offset into the hour (docs/playbooks.md)."""
+    """Each customer enters at their own offset into the hour (docs/cockpit/campaigns.md)."""
     key = f"spread\0{playbook}\0{customer}".encode()
     return ((XXH3(key, len(key)) * 10_000 >> 64) * 0.36 - time.time()) % 3600
 

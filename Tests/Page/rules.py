@@ -1,4 +1,4 @@
-"""rfmd's rule language, as far as the stand-in for the daemon needs it: docs/rules.md, without its exact numbers and its checks of types."""
+"""rfmd's rule language, as far as the stand-in for the daemon needs it: docs/rules/language.md, without its exact numbers and its checks of types."""
 
 import re
 import typing

@@ -312,4 +312,4 @@ def own_upload_doubts_have_words(_: Place) -> None:
 def own_upload_of_names_recommends_a_pull(_: Place) -> None:
     for name in "en.json", "zh-CN.json":
         advice = re.search(r'"doubt\.names": .*', (server.PAGE / name).read_text())[0]
-        expect("docs/pull.md" in advice, f"{name} does not mention the pull: {advice}")
+        expect("docs/orders/pull.md" in advice, f"{name} does not mention the pull: {advice}")

@@ -1,5 +1,5 @@
 // Tests wide numbers against the reference implementation. A number is wide if it does not fit in an `Int128`. A rule
-// is accepted no matter how large its numbers get (docs/rules.md).
+// is accepted no matter how large its numbers get (docs/rules/language.md).
 import Model
 import SlowRules
 import TestSupport

@@ -1,4 +1,5 @@
-// Checks rfmd's events against docs/events.md and docs/schemas, using a validator that shares no code with rfmd.
+// Checks rfmd's events against docs/events/subscribe.md and docs/schemas, using a validator that shares no code with
+// rfmd.
 import Codec
 import Foundation
 import TestSupport
@@ -358,7 +359,7 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
     }
 
-    /// Returns the JSON code blocks in docs/events.md, each joined into one line.
+    /// Returns the JSON code blocks in docs/events/subscribe.md, each joined into one line.
     private static func examples() throws -> [String] {
         let text = String(decoding: try Data(contentsOf: docs.appendingPathComponent("events.md")), as: UTF8.self)
         return text.components(separatedBy: "```json\n").dropFirst().compactMap {

@@ -37,7 +37,7 @@ def close_shop(shop: Shop) -> None:
 def follow_the_message(shop: Shop) -> None:
     message = shop.await_problem("rfmd restore")
     expect_words(message, f"{shop.data}/log.db is damaged", "Stop rfmd, move the files log.db* out of that folder")
-    expect_words(message, "docs/serve.md", "delete the moved files")
+    expect_words(message, "docs/operate/serve.md", "delete the moved files")
     command = re.search(r"run '(rfmd restore.*?)' \(", message)[1]
     expect_words(shop.rfmd("status", status=None), command)
     shop.await_log(command)

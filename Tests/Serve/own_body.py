@@ -1,4 +1,4 @@
-"""Runs the two examples of docs/destinations/api.md against strict mocks, and looks at what each customer gets."""
+"""Runs the two examples of docs/events/apis.md against strict mocks, and looks at what each customer gets."""
 
 import datetime
 import http.server
@@ -32,7 +32,7 @@ GREETINGS = {
 
 def example(language: str, port: int) -> str:
     """Returns the page's block in this language, with a loopback port in place of the vendor's host."""
-    page = (ROOT / "docs/destinations/api.md").read_text()
+    page = (ROOT / "docs/events/apis.md").read_text()
     [block] = re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL)
     text = re.sub(r"https://[^/\s]+", f"http://127.0.0.1:{port}", textwrap.dedent(block))
     expect(re.findall(r"://([^/\s]+)", text), [f"127.0.0.1:{port}"])

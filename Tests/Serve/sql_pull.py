@@ -241,7 +241,7 @@ def test_changed_ids_stop_the_pull(shop: Shop, till: SQLTill) -> None:
 
 @on_both_servers
 def test_the_manuals_query_repairs_doubled_orders(shop: Shop, till: SQLTill) -> None:
-    manual = (Path(__file__).parents[2] / "docs/sql.md").read_text()
+    manual = (Path(__file__).parents[2] / "docs/orders/sql.md").read_text()
     repair = manual.split("## Changing the order ids")[1].split("```")[1].removeprefix("sql")
     renamed = till.query(order_id="CONCAT('T1-', id)")
     till.sell([1, 2, 2], days_ago=30)

@@ -1,4 +1,5 @@
-// Measures the built-in `adaptive` rules on public data sets, and prints the results quoted in docs/presets.md.
+// Measures the built-in `adaptive` rules on public data sets, and prints the results quoted in
+// docs/reference/presets.md.
 // These rules use a churn model and statistics that are fitted to each shop. They are compared with the default rules,
 // whose thresholds are fixed.
 import Foundation

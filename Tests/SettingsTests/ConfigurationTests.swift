@@ -191,7 +191,7 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
             ])
     }
 
-    /// Configured kind names are matched in the same way as the format's built-in ones (docs/inputs.md).
+    /// Configured kind names are matched in the same way as the format's built-in ones (docs/orders/inputs.md).
     @Test(arguments: [
         "Order Paid", "order paid", " ORDER PAID\\t", "Product Seen", "product seen",
     ])

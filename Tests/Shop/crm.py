@@ -87,7 +87,7 @@ def check_alert(site: Installation, count: int) -> None:
         "summary": "messages wait for a destination that is not configured",
         "description": f"Messages waiting for crm: {count}. Restore the name, or run {MOVE} "
                        "or rfmd deliver discard crm --orphaned.",
-        "runbook_url": "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDeliveryOrphaned"}}
+        "runbook_url": "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdDeliveryOrphaned"}}
     (site.folder / "alert.json").write_text(json.dumps({
         "rule_files": [f"{ROOT}/docs/alerts/rfmd.rules.yml"], "tests": [{
             "interval": "1m", "input_series": [{"series": name, "values": f"{value}x10"} for name, value in samples()],

@@ -82,7 +82,7 @@ class Subscriber:
     def erasures(self, site: Installation, _: Ledger) -> Iterator[str]:
         """No erasure is announced twice, except that a lost cluster's successor repeats each one since the backup.
 
-        It must, because it cannot see whether subscribers have them (docs/tasks/back-up.md)."""
+        It must, because it cannot see whether subscribers have them (docs/operate/recover.md)."""
         events = {each["id"]: json.loads(each["body"]) for each in taken(site, "erp", "events")}
         clusters = collections.defaultdict(list)
         for event in events.values():

@@ -1,4 +1,4 @@
-"""Moves the shop from its data folder to Kafka, and back to a new folder, as docs/tasks/move.md says."""
+"""Moves the shop from its data folder to Kafka, and back to a new folder, as docs/operate/move.md says."""
 
 import shutil
 import signal

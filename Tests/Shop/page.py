@@ -1,4 +1,4 @@
-"""Extracts the steps and the list of webhooks from docs/tasks/shopify.md."""
+"""Extracts the steps and the list of webhooks from docs/development/shops/shopify.md."""
 
 import re
 
@@ -22,7 +22,7 @@ def substituted(blocks: list[Block], commands: list[Block]) -> list[Block]:
 
 class Page:
     def __init__(self, replacements: dict[str, str], with_kafka: bool) -> None:
-        text = (ROOT / "docs/tasks/shopify.md").read_text()
+        text = (ROOT / "docs/development/shops/shopify.md").read_text()
         text = re.sub("|".join(map(re.escape, replacements)), lambda match: replacements[match[0]], text)
         self.webhooks = set(re.findall(r"`(\w+/\w+)`(?=.* \| )", text))
         text, variants = text.split("\n## With Kafka\n")

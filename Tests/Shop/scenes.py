@@ -1,6 +1,6 @@
 """Gets real actions out of the page's playbooks within seconds, on the real clock.
 
-A customer enters a playbook at an offset into the hour that follows from their id (docs/playbooks.md). A scene
+A customer enters a playbook at an offset into the hour that follows from their id (docs/cockpit/campaigns.md). A scene
 therefore casts people whose offset comes just after its cue, and dates their order or cart so that it triggers then."""
 
 import ctypes

@@ -24,7 +24,8 @@ def add_callers(site: Installation, shop: Shop, audit: Audit) -> None:
     """Each caller is found once before the merge and the erasure."""
     caller(shop, ("José María", "Núñez"), "+442079460101", "jose nunez", "Nunez, Maria", "020 7946 0101")
     leaver = caller(shop, ("Søren", "Bækgaard"), "(020) 7946-0102", "soren", "+44 20 7946 0102")
-    # After a merge, the later name and number win (docs/identity.md). Here they are those of the deleted account.
+    # After a merge, the later name and number win (docs/people/identity.md). Here they are those of the deleted
+    # account.
     kept = caller(shop, ("Renée", "Martin"), "+442079460104")
     site.await_second_after(time.time())
     duplicate = caller(shop, ("Renée", "D'Arcy"), "+442079460103", "renee darcy", "0044 20 7946 0103")

@@ -80,7 +80,7 @@ def tiers(site: Installation, ledger: Ledger) -> Iterator[str]:
 
 def visitors(site: Installation, ledger: Ledger) -> Iterator[str]:
     found = json.loads(site.cockpit("/v1/overview")).get("visitors")
-    # Someone whose only orders are unpaid or failed can be a visitor too (docs/inputs.md).
+    # Someone whose only orders are unpaid or failed can be a visitor too (docs/orders/inputs.md).
     unpaid = sum(any(not order.refunded for order in each.orders) for each in ledger.people if not each.sales())
     if found is None or not 0 <= found - len(ledger.visitors) <= unpaid:
         yield f"the cockpit shows {found} visitors, not {len(ledger.visitors)}"

@@ -1,4 +1,4 @@
-"""The reference shop follows docs/tasks/shopify.md, and rfmd must agree with its ledger after every step.
+"""The reference shop follows docs/development/shops/shopify.md, and rfmd must agree with its ledger after every step.
 
 It needs RFMD_BINARY. With KAFKA_HOME it runs on Kafka, and otherwise under `rfmd serve`.
 docs/development/testing.md describes it."""

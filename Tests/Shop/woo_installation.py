@@ -1,4 +1,4 @@
-"""The WooCommerce shop's machine. It runs the commands of docs/tasks/go-live.md, and has a clock that the story sets.
+"""The WooCommerce shop's machine. It runs the commands of docs/development/shops/woocommerce.md, and has a clock that the story sets.
 
 An outage takes hours, and rfmd distrusts a clock that jumps while it runs. So rfmd is stopped while time passes, and
 clock.c shows it the story's time. Its configuration keeps the wall clock, as a real shop's does."""
@@ -22,7 +22,7 @@ POLL_SECONDS = 300
 class WooInstallation(ServedInstallation):
     def __init__(self, folder: pathlib.Path, binary: pathlib.Path, report: Report) -> None:
         super().__init__(folder, binary, report)
-        steps = sections((ROOT / "docs/tasks/go-live.md").read_text(), "##").values()
+        steps = sections((ROOT / "docs/development/shops/woocommerce.md").read_text(), "##").values()
         # The page's commands that the story has not run yet.
         self.commands = [
             line for blocks in steps for language, text in blocks if language == "sh" for line in text.splitlines()]
@@ -79,7 +79,7 @@ class WooInstallation(ServedInstallation):
         self.settle()
 
     def await_actions(self, time_of_day: str, later: str, step: str) -> None:
-        """The sender holds actions for a minute if the daemon has caught up on them (docs/delivery.md)."""
+        """The sender holds actions for a minute if the daemon has caught up on them (docs/events/delivery.md)."""
         self.pass_time(time_of_day, step)
         self.pass_time(later, "The sender's wait is over")
 

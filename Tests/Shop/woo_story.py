@@ -273,7 +273,7 @@ class Story:
         self.audit.only(problem("orders_unreadable"))
 
     def repair(self) -> None:
-        """Follows "What to do" in docs/sources.md."""
+        """Follows "What to do" in docs/orders/sources.md."""
         shop, site = self.shop, self.site
         site.pass_time("14:30", "Import the missed orders")
         self.export()

@@ -1,4 +1,5 @@
-// Checks the layers and the imports of the targets, and that docs/ARCHITECTURE.md matches them and the names in Sources.
+// Checks the layers and the imports of the targets, and that docs/development/architecture.md matches them and the
+// names in Sources.
 import TestSupport
 import Testing
 
@@ -30,7 +31,7 @@ import Testing
     }
 
     @Test func theArchitecturePageNamesEveryTargetInItsLayer() throws {
-        let rows = try Repository.text("docs/ARCHITECTURE.md").matches(of: /(?m)^\| (\w+\/\w+) \|/)
+        let rows = try Repository.text("docs/development/architecture.md").matches(of: /(?m)^\| (\w+\/\w+) \|/)
         #expect(Set(rows.map { String($0.1) }) == Set(libraries.map { "\($1.layer)/\($0)" }))
     }
 
@@ -82,7 +83,7 @@ import Testing
 }
 
 @Suite struct ArchitectureTests {
-    /// Checks that every type, function and file mentioned in docs/ARCHITECTURE.md exists in the sources.
+    /// Checks that every type, function and file mentioned in docs/development/architecture.md exists in the sources.
     @Test func everyMentionedNameExists() throws {
         let paths = try Repository.files("Sources", suffixes: [".swift"])
         let files = Set(paths.map { String($0.dropFirst("Sources/".count).dropLast(".swift".count)) })
@@ -91,7 +92,7 @@ import Testing
             words.formUnion(try Repository.text(path).split { !($0.isLetter || $0.isNumber || $0 == "_") })
         }
         var count = 0
-        for match in try Repository.text("docs/ARCHITECTURE.md").matches(of: /`([A-Za-z][^`\n]*)`/) {
+        for match in try Repository.text("docs/development/architecture.md").matches(of: /`([A-Za-z][^`\n]*)`/) {
             let span = match.1
             if files.contains(where: { $0 == span || $0.hasSuffix("/\(span)") }) { continue }
             for word in span.split(whereSeparator: { !($0.isLetter || $0.isNumber || $0 == "_") }) {
@@ -100,7 +101,7 @@ import Testing
                 let isFile = files.contains { $0.hasSuffix("/\(word)") || $0.hasSuffix("+\(word)") }
                 #expect(
                     words.contains(word) || isFolder || isFile || word == "swift",
-                    "docs/ARCHITECTURE.md mentions the unknown name \(span)")
+                    "docs/development/architecture.md mentions the unknown name \(span)")
             }
         }
         #expect(count > 60)

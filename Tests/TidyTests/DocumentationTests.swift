@@ -17,13 +17,14 @@ import Testing
     }
 
     @Test func rulesPageListsEveryFeatureAndItsExamplesCompile() throws {
-        let text = try Repository.text("docs/rules.md")
+        let text = try Repository.text("docs/rules/language.md")
         let message = try #require(compile("nothing < 3"))
         let names = message.split(separator: "Known names: ")[1].split(separator: ", ")
         #expect(names.count >= 12)
         for name in names where name != "tier" {
             #expect(
-                text.contains("| `\(name)`") || text.contains("| `\(name)("), "docs/rules.md does not name '\(name)'")
+                text.contains("| `\(name)`") || text.contains("| `\(name)("),
+                "docs/rules/language.md does not name '\(name)'")
         }
         let lines = text.replacing(/```yaml\n[^`]*```/, with: "").split(separator: "\n")
         var examples: [String] = []
@@ -62,7 +63,7 @@ import Testing
 
     @Test func everyConfigurationKeyIsDocumented() throws {
         var rows: [(key: String, text: String)] = []
-        for line in try Repository.text("docs/configuration.md").split(separator: "\n") {
+        for line in try Repository.text("docs/reference/configuration.md").split(separator: "\n") {
             if let key = line.prefixMatch(of: /\| `([a-z_.\[\]]+)` \|/)?.1 { rows.append((String(key), String(line))) }
         }
         let minimal = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: t } ]\n"
@@ -143,7 +144,9 @@ import Testing
     @Test func everyGuaranteeHasATestInCI() throws {
         let commands = try Repository.text(".ci/run").replacing(/#.*/, with: "")
         let inCI = try testNames(onlyQuick: true).union(commands.matches(of: /\w+/).map { String($0.output) })
-        let rows = try Repository.text("docs/guarantees.md").split(separator: "\n").filter { $0.hasSuffix("` |") }
+        let rows = try Repository.text("docs/concepts/guarantees.md").split(separator: "\n").filter {
+            $0.hasSuffix("` |")
+        }
         #expect(rows.count > 10)
         for row in rows {
             #expect(row.split(separator: "`").contains { inCI.contains(String($0)) }, "CI runs no test of \(row)")
@@ -153,10 +156,10 @@ import Testing
     /// Checks that each guarantee names the tests that verify it, and that those tests exist.
     @Test func everyGuaranteeNamesExistingTests() throws {
         let tests = try testNames()
-        let text = try Repository.text("docs/guarantees.md")
+        let text = try Repository.text("docs/concepts/guarantees.md")
         let named = text.matches(of: /`([a-z][A-Za-z]{12,})`/).map { String($0.1) }.filter { $0 != "read_committed" }
         #expect(named.count > 25)
-        for name in named { #expect(tests.contains(name), "docs/guarantees.md: there is no test '\(name)'") }
+        for name in named { #expect(tests.contains(name), "docs/concepts/guarantees.md: there is no test '\(name)'") }
         for line in text.split(separator: "\n") where line.prefixMatch(of: /\| \d/) != nil {
             #expect(line.contains(/`[a-z][A-Za-z]{12,}`/), "this guarantee names no test: \(line)")
         }

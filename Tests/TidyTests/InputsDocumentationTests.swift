@@ -1,4 +1,4 @@
-// Checks that the field paths in docs/inputs.md and the default rules in docs/rules.md match the code.
+// Checks that the field paths in docs/orders/inputs.md and the default rules in docs/rules/language.md match the code.
 import Codec
 import Foundation
 import Rules
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func everyPathOfEveryFormatIsDocumented() throws {
-        let text = try Repository.text("docs/inputs.md")
+        let text = try Repository.text("docs/orders/inputs.md")
         for (heading, mapping) in InputsDocumentationTests.formats {
             var rows = ["| the kind | \(try InputsDocumentationTests.formattedPointers(mapping.kindSource)) |"]
             for field in Field.allCases where mapping.fields[field] != nil {
@@ -58,7 +58,7 @@ import Testing
     /// and only if, the table marks that field as required.
     @Test func requiredFieldsMatchTheDecoder() throws {
         let section = try InputsDocumentationTests.section(
-            "## The four events", of: try Repository.text("docs/inputs.md"))
+            "## The four events", of: try Repository.text("docs/orders/inputs.md"))
         let allFields = [
             "event_id": "\"e1\"", "customer_id": "\"c1\"", "order_id": "\"o1\"", "amount": "\"1.00\"",
             "currency": "\"USD\"", "occurred_at": "\"2026-01-01T00:00:00Z\"",
@@ -85,7 +85,7 @@ import Testing
 
     @Test func thePresetIsDocumented() throws {
         let section = try InputsDocumentationTests.section(
-            "## Ladders, warnings and the preset", of: try Repository.text("docs/rules.md"))
+            "## Ladders, warnings and the preset", of: try Repository.text("docs/rules/language.md"))
         func cell(_ rule: String?) -> String { rule.map { " `\($0.replacing("||", with: "\\|\\|"))`" } ?? "" }
         var rows: [String] = []
         for rung in Presets.fourTierLadders.flatMap(\.rungs) {

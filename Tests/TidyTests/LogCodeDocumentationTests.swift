@@ -1,5 +1,5 @@
-// Checks that docs/log-codes.md documents every log code, and explains each warning and error. It also checks the
-// messages quoted in docs/tasks/fix-a-failed-start.md.
+// Checks that docs/reference/log-codes.md documents every log code, and explains each warning and error. It also checks
+// the messages quoted in docs/operate/failed-start.md.
 import Foundation
 import TestSupport
 import Testing
@@ -8,10 +8,10 @@ import Testing
     private static let warningsHeadings = ["## Warnings and errors", "## On Kafka"]
     private static let otherCodesHeading = "## Other log codes"
     private static let refusalsHeading = "## Reasons and remedies"
-    private static let refusalsPage = "docs/tasks/fix-a-failed-start.md"
+    private static let refusalsPage = "docs/operate/failed-start.md"
 
     /// Returns the cells of each row of the first table below `heading` in the page at `path`.
-    private func rows(below heading: String, in path: String = "docs/log-codes.md") throws -> [[String]] {
+    private func rows(below heading: String, in path: String = "docs/reference/log-codes.md") throws -> [[String]] {
         let page = try Repository.text(path)
         let start = try #require(page.range(of: heading + "\n"), "the heading '\(heading)' is missing")
         let table = page[start.upperBound...].split(separator: "\n").drop { !$0.hasPrefix("|") }
@@ -83,14 +83,15 @@ import Testing
         let documented = try documentedPriorities()
         #expect(logged.count > 50)
         for (code, priority) in logged {
-            #expect(documented[code] == priority, "docs/log-codes.md must list \(code) with priority \(priority)")
+            #expect(
+                documented[code] == priority, "docs/reference/log-codes.md must list \(code) with priority \(priority)")
         }
     }
 
     @Test func everyDocumentedCodeExists() throws {
         let logged = try loggedPriorities()
         for code in try documentedPriorities().keys {
-            #expect(logged[code] != nil, "docs/log-codes.md lists the unknown code \(code)")
+            #expect(logged[code] != nil, "docs/reference/log-codes.md lists the unknown code \(code)")
         }
     }
 

@@ -6,7 +6,7 @@ import Testing
 @Suite struct ReadmeTests {
     @Test func replayExampleBehavesAsDocumented() throws {
         let line = try #require(
-            try Repository.text("docs/tasks/write-rules.md").split(separator: "\n").first {
+            try Repository.text("docs/rules/change.md").split(separator: "\n").first {
                 $0.contains("first-run.yaml")
             })
         let folder = try TemporaryFolder()
@@ -37,7 +37,7 @@ import Testing
     func readmeCommandsMatchTheTutorial(_ readme: String) throws {
         let commands = try Repository.text(readme).matches(
             of: #/(?m)^(rfmd (?:init|run|import|cockpit)(?: [^#\n]*[^#\s])?)/#)
-        let tutorial = try Repository.text("docs/tutorial.md")
+        let tutorial = try Repository.text("docs/start/tutorial.md")
         let steps = tutorial.matches(of: #/(?m)^rfmd (?:init|run|import|cockpit).*/#)
         #expect(commands.map { String($0.1) } == steps.map { String($0.0) })
         #expect(commands.count == 4)

@@ -132,7 +132,7 @@ tests:
             exp_annotations:
               summary: rfmd is down
               description: Prometheus cannot scrape a/metrics. No events are emitted while all instances of the group are down.
-              runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDown"
+              runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdDown"
   - interval: 1m
     promql_expr_test:
       - { expr: 'count(ALERTS{alertname="RfmdDown", alertstate="firing"})', eval_time: 5m, exp_samples: [{ value: 1 }] }
@@ -183,7 +183,7 @@ tests:
               description: >-
                 Messages waiting for crm: 4. The first action expires at 1970-01-04 00:00:00 +0000 UTC.
                 Restore the name, or run rfmd deliver move crm NEW_NAME or rfmd deliver discard crm --orphaned.
-              runbook_url: "file:///usr/share/doc/rfmd/tasks/monitor.md#RfmdDeliveryOrphaned"
+              runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdDeliveryOrphaned"
 
   # Receivers that are unready, down and failing, one with a single failure, and a route with a wrong secret.
   - interval: 1m

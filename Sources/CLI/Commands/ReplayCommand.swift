@@ -171,7 +171,7 @@ final class ReplayCommand {
         if replayer.droppedPortraitValues > 0 {
             warn(
                 "portrait_values_dropped", fields: "\"values\":\(replayer.droppedPortraitValues),",
-                "some attribute or dimension values were dropped because they have the wrong type or exceed a limit (docs/portraits.md)"
+                "some attribute or dimension values were dropped because they have the wrong type or exceed a limit (docs/rules/portraits.md)"
             )
         }
         if let sales = replayer.owners.sales?.suspectedSales, let example = sales.first {

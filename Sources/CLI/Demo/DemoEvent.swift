@@ -1,4 +1,4 @@
-// Extracts the parts of an output event (docs/events.md) that `rfmd demo` prints.
+// Extracts the parts of an output event (docs/events/subscribe.md) that `rfmd demo` prints.
 import Model
 
 struct DemoEvent {

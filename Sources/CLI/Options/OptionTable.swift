@@ -143,13 +143,13 @@ package enum OptionTable {
         CommandSpec(
             "formats", "list the built-in input formats, or print one", group: .data,
             details: """
-                Each format is a file in the mapping language (docs/mapping.md). To customise one, print it to a \
+                Each format is a file in the mapping language (docs/orders/mapping.md). To customise one, print it to a \
                 file, edit the file, and set it as the format of an input.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
             "presets", "list the built-in ladders and warnings, or print one preset", group: .data,
             details: """
-                Select presets with the configuration's 'preset' key (docs/presets.md). To customise one, print \
+                Select presets with the configuration's 'preset' key (docs/reference/presets.md). To customise one, print \
                 it, paste it into the configuration, and edit it there.
                 """, operands: "[NAME]", operandCount: 0...1),
         CommandSpec(
@@ -267,7 +267,7 @@ package enum OptionTable {
             "query", "find customers that match a rule, such as 'tier == \"high_value\" && recency > 40'",
             group: .customers,
             details: """
-                RULE uses the rule language of the configuration (docs/rules.md). In addition, warned("overdue") is \
+                RULE uses the rule language of the configuration (docs/rules/language.md). In addition, warned("overdue") is \
                 true while that warning is active. Without a rule, all customers match. The query goes to the running \
                 cockpit. If there is none, the command first rebuilds the state itself.
                 """,

@@ -63,7 +63,7 @@ struct BodyCheck {
         let parent = field.path.dropLast().joined(separator: ".")
         if known.contains(field.name) || Self.openObjects.contains(parent) { return nil }
         let advice =
-            ["contacts", "consents"].contains(parent) ? "declare it in 'attributes'" : "see docs/destinations/api.md"
+            ["contacts", "consents"].contains(parent) ? "declare it in 'attributes'" : "see docs/events/apis.md"
         return "unknown field '\(field.name)'\(Spelling.hint(field.name, among: known)): \(advice)"
     }
 

@@ -1,4 +1,4 @@
-// Applies the cockpit's edits to the configuration file's rules (docs/editing.md). The result depends only on the
+// Applies the cockpit's edits to the configuration file's rules (docs/rules/change.md). The result depends only on the
 // loaded file and the edits, so all processes agree.
 import Codec
 import Model

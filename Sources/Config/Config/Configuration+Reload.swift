@@ -18,7 +18,9 @@ extension Configuration {
         let advice =
             "these keys are only read at start-up: \(keys.joined(separator: ", ")). Restart rfmd, or revert them"
         if settings.address == running.settings.address { return [advice] }
-        return ["\(advice). To take the state to another folder or another cluster, follow docs/tasks/move.md instead"]
+        return [
+            "\(advice). To take the state to another folder or another cluster, follow docs/operate/move.md instead"
+        ]
     }
 
     /// Returns the topics of the new inputs, or none if an input of `running` is gone or is read in another way.

@@ -66,7 +66,7 @@ package struct ErasureRetention: Sendable {
     package func problem(_ configurations: [String: [String: String]]) -> String? {
         if let intake = configurations[outputs.intake], intake["max.compaction.lag.ms"] == nil {
             return "the brokers do not support max.compaction.lag.ms, so '\(outputs.intake)' could keep an erased id "
-                + "for ever: erasure needs brokers that have this setting (docs/tasks/prepare-kafka.md)"
+                + "for ever: erasure needs brokers that have this setting (docs/operate/kafka.md)"
         }
         let topics = configurations.filter { keepsTooLong($0.key, $0.value) }.keys.sorted()
         if topics.isEmpty { return nil }

@@ -1,5 +1,5 @@
-// Reads and writes a fit as human-editable YAML (docs/risk.md). A fit is the churn model and population statistics from
-// `rfmd fit`. A round trip yields exactly the same fit.
+// Reads and writes a fit as human-editable YAML (docs/rules/model.md). A fit is the churn model and population
+// statistics from `rfmd fit`. A round trip yields exactly the same fit.
 import Analysis
 import Codec
 import Model

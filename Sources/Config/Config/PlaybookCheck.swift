@@ -53,7 +53,7 @@ struct PlaybookCheck {
             problems.add(
                 location, "contact.wait_for_orders",
                 "only the intake notices that orders have stopped, and '\(input.topic.value)' bypasses it: "
-                    + "set intake: true on that input (docs/tasks/operate-the-intake.md)"
+                    + "set intake: true on that input (docs/orders/topics.md)"
                     + (hasIntake ? ", or intake: false if it carries no orders" : ""))
         }
     }

@@ -1,6 +1,6 @@
 // The table that says, for each key of the configuration, whether a reload applies it. A new key in a section that is
 // listed whole gets its rule, and for any other, a test fails until it is here.
-// docs/tasks/change-the-configuration.md explains it to operators.
+// docs/operate/configure.md explains it to operators.
 import Codec
 import Intake
 import Registry
@@ -146,7 +146,7 @@ extension ReloadRule.Change {
         guard let wanted = new.eventPartitions, wanted != old.eventPartitions, wanted != partitions else { return nil }
         return
             "'partitions: \(wanted)' needs a move, because the topics have \(partitions.map(String.init) ?? "their number") "
-            + "and a restart ignores it: follow docs/tasks/move.md, or revert it"
+            + "and a restart ignores it: follow docs/operate/move.md, or revert it"
     }
 
     fileprivate var adviceOnEmitFrom: String? {
@@ -156,7 +156,7 @@ extension ReloadRule.Change {
     fileprivate var adviceOnStateNames: String? {
         guard alters({ [$0.settings.kafka.group, $0.outputs.journal, $0.outputs.versions] }) else { return nil }
         return "a restart would not find the state under the new kafka.group or topic names: revert them, or take "
-            + "the state along as docs/tasks/move.md describes"
+            + "the state along as docs/operate/move.md describes"
     }
 
     fileprivate var adviceOnSnapshotFolder: String? {

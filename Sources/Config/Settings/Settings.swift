@@ -114,7 +114,7 @@ package struct InputSettings: Sendable {
     package var kindSelector: FieldSource?
     /// The record values that identify each kind of event, keyed by the name of the kind, such as `purchase`.
     package var kinds: [String: [Located<String>]] = [:]
-    /// The source of each field, keyed by the field names in docs/inputs.md.
+    /// The source of each field, keyed by the field names in docs/orders/inputs.md.
     package var fields: [String: FieldSource] = [:]
     /// One of `rfc3339`, `utc`, `s`, `ms` or `us`.
     package var timeUnit: String?
@@ -150,7 +150,8 @@ package struct LadderSettings: Sendable {
     package var rungs: [Rung]
     /// How long a downgrade waits before it takes effect, in milliseconds.
     package var grace: Int64?
-    /// The factor by which thresholds are loosened before a customer is downgraded, in thousandths (docs/rules.md).
+    /// The factor by which thresholds are loosened before a customer is downgraded, in thousandths
+    /// (docs/rules/language.md).
     package var margin: Int64?
     /// How long an unpaid or refunded order delays a downgrade, in milliseconds.
     package var hold: Int64?

@@ -1,4 +1,5 @@
-// The CloudEvents types of everything that rfmd emits (docs/events.md). Writers and readers take the names from here.
+// The CloudEvents types of everything that rfmd emits (docs/events/subscribe.md). Writers and readers take the names
+// from here.
 
 package enum EventType: String, Sendable {
     /// Each ladder has its own name for this type, which `name(ofLadder:)` returns.

@@ -1,5 +1,5 @@
-// All of rfmd's limits, with their units. docs/limits.md describes what happens when one is reached. Intervals and
-// timeouts between components are defined in the component that does the waiting.
+// All of rfmd's limits, with their units. docs/reference/limits.md describes what happens when one is reached.
+// Intervals and timeouts between components are defined in the component that does the waiting.
 //
 // A shard holds the customers of one input partition. A slice is the input that a shard applies in one step, and a
 // batch is the group of slices that are committed in one Kafka transaction.
@@ -139,7 +139,7 @@ package enum Limits {
     /// The longest duration literal in a rule, in 24-hour days.
     package static let literalDays: Int64 = 365_000
 
-    // Slices and batches (docs/ARCHITECTURE.md).
+    // Slices and batches (docs/development/architecture.md).
 
     /// The maximum number of timers that one slice fires after its records.
     package static let deadlinesPerSlice = 2_000

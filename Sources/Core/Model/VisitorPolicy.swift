@@ -1,4 +1,4 @@
-// The `visitors` setting, which keeps anonymous ids apart from customers (docs/visitors.md).
+// The `visitors` setting, which keeps anonymous ids apart from customers (docs/people/identity.md).
 
 package struct VisitorPolicy: Sendable, Equatable {
     /// How long a visitor is kept after their latest event was applied, in ms.

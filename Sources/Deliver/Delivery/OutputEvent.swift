@@ -1,5 +1,5 @@
-// Parses one of rfmd's own CloudEvents in structured mode (docs/events.md), for use by filters and destination kinds. A
-// ladder is a segmentation of the customers, and a rung is one of its segments.
+// Parses one of rfmd's own CloudEvents in structured mode (docs/events/subscribe.md), for use by filters and
+// destination kinds. A ladder is a segmentation of the customers, and a rung is one of its segments.
 import Codec
 import Feed
 import Intake

@@ -1,5 +1,5 @@
-// Parses one of rfmd's own CloudEvents, in structured or binary mode (docs/events.md). Each reader then takes the
-// members that it needs from `data`.
+// Parses one of rfmd's own CloudEvents, in structured or binary mode (docs/events/subscribe.md). Each reader then takes
+// the members that it needs from `data`.
 import Codec
 import Intake
 import Model

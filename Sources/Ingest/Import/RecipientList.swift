@@ -1,5 +1,5 @@
-// Reads the recipients of a campaign from a text file or a workbook (docs/campaigns.md). Each recipient belongs to a
-// group, also called an arm. A group is either a campaign variant or the control group.
+// Reads the recipients of a campaign from a text file or a workbook (docs/cockpit/campaigns.md). Each recipient belongs
+// to a group, also called an arm. A group is either a campaign variant or the control group.
 import Guesser
 import Model
 import Tables

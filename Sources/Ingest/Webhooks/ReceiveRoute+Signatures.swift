@@ -1,4 +1,4 @@
-// How each kind of sender proves that a webhook is its own. docs/receive.md names the source of each scheme.
+// How each kind of sender proves that a webhook is its own. docs/orders/webhooks.md names the source of each scheme.
 import CSodium
 import Codec
 

@@ -1,6 +1,6 @@
-// Fits the churn model to a shop's customers (docs/risk.md), and explains when there is too little data for one. The
-// model predicts whether a customer will order within a given number of days, called the horizon. The model is stored
-// in a fit, together with the customer statistics that rules can use.
+// Fits the churn model to a shop's customers (docs/rules/model.md), and explains when there is too little data for one.
+// The model predicts whether a customer will order within a given number of days, called the horizon. The model is
+// stored in a fit, together with the customer statistics that rules can use.
 import Glibc
 import Model
 import Rules

@@ -1,5 +1,5 @@
-// The values in the monthly report (docs/report.md). They come from the same aggregates that the dashboard uses. A
-// ladder is a customer segmentation, and a rung is one of its segments.
+// The values in the monthly report (docs/cockpit/report.md). They come from the same aggregates that the dashboard
+// uses. A ladder is a customer segmentation, and a rung is one of its segments.
 import History
 import Reporting
 import Rules

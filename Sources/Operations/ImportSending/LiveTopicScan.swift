@@ -180,7 +180,7 @@ final class LiveTopicScan {
         throw TextFailure(
             text:
                 "nothing was sent: \(example), so it would count twice. \(LiveRecords.orderIDAdvice). Or map the live input to the "
-                + "same order ids as the files (order_id, docs/mapping.md), and rebuild the state (rfmd recount). If they are "
+                + "same order ids as the files (order_id, docs/orders/mapping.md), and rebuild the state (rfmd recount). If they are "
                 + "different sales, add --overlap none")
     }
 }

@@ -1,4 +1,4 @@
-// Decides whether a shop's first fit is silent, and says what it causes (docs/tasks/fit-the-model.md).
+// Decides whether a shop's first fit is silent, and says what it causes (docs/rules/model.md).
 //
 // That fit replaces provisional tiers. If nobody has received those, its changes are no news. A shard knows only its
 // own events, so the publisher decides for the whole shop, and the decision travels in the fit.

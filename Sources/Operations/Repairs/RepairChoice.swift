@@ -1,4 +1,4 @@
-// Chooses the one command that repairs a loss, from what has survived it (docs/tasks/recover.md). It never chooses a
+// Chooses the one command that repairs a loss, from what has survived it (docs/operate/recover.md). It never chooses a
 // command that discards state while another could keep it.
 import Folders
 import Model

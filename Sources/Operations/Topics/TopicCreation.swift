@@ -31,7 +31,7 @@ package struct TopicCreation {
                 let required = accepted.configuration.map { "\($0.0)=\($0.1)" }.joined(separator: ", ")
                 throw .fatal(
                     "the brokers refuse to create the topic '\(topic.name)' (\(reason)): have it created with "
-                        + "partitions=\(topic.partitions), \(required). docs/tasks/prepare-kafka.md lists the limits of managed services"
+                        + "partitions=\(topic.partitions), \(required). docs/operate/kafka.md lists the limits of managed services"
                 )
             }
             for (name, wanted) in topic.configuration {

@@ -126,7 +126,7 @@ package struct TopicPreparation: Sendable {
                 return .failure(
                     .refused(
                         "the input topic '\(input)' does not exist\(hint(input, existing)): create it, with as many partitions as the other inputs. If the brokers use ACLs, this user "
-                            + "may not be allowed to see it: docs/tasks/secure.md lists the required ACLs"
+                            + "may not be allowed to see it: docs/operate/secure.md lists the required ACLs"
                     ))
             }
             if result.partitions == 0 { result.partitions = partitions }
@@ -146,7 +146,7 @@ package struct TopicPreparation: Sendable {
                 return .failure(
                     .refused(
                         "the input topic '\(source)' does not exist\(hint(source, existing)): create it. If the brokers use ACLs, this user may not be allowed to see "
-                            + "it: docs/tasks/secure.md lists the required ACLs"))
+                            + "it: docs/operate/secure.md lists the required ACLs"))
             }
             result.sourcePartitions += Int(partitions)
             result.updateMaxInputMessageBytes(try admin.configuration(of: source))
@@ -170,7 +170,7 @@ package struct TopicPreparation: Sendable {
             return .failure(
                 .refused(
                     "the input topic '\(inputs[0])' has \(result.partitions.counted("partition")), but '\(outputs.events)', which holds the events of other inputs, "
-                        + "has \(events): set intake: true on that input. To give rfmd more partitions, follow docs/tasks/move.md"
+                        + "has \(events): set intake: true on that input. To give rfmd more partitions, follow docs/operate/move.md"
                 ))
         }
         if let journal = existing[outputs.journal], journal < result.partitions {
@@ -182,7 +182,7 @@ package struct TopicPreparation: Sendable {
         if let eventPartitions, eventPartitions != result.partitions {
             let message =
                 "'partitions: \(eventPartitions)' is ignored, because the \(inputs.isEmpty ? "existing topics" : "inputs that are read directly") "
-                + "have \(result.partitions): to change the number, follow docs/tasks/move.md"
+                + "have \(result.partitions): to change the number, follow docs/operate/move.md"
             result.warnings.append(Warning(code: .partitionsIgnored, message: message))
         }
         let brokers = admin.brokerConfiguration() ?? [:]
@@ -283,7 +283,7 @@ package struct TopicPreparation: Sendable {
             if names.isEmpty { return nil }
             let message =
                 "\(names.map { "'\($0)'" }.joined(separator: ", ")) \(names.count == 1 ? "has" : "have") \(weakness): if a broker stops, "
-                + "events can be lost or duplicated. Exactly-once delivery needs three replicas and min.insync.replicas=2 (docs/tasks/prepare-kafka.md)"
+                + "events can be lost or duplicated. Exactly-once delivery needs three replicas and min.insync.replicas=2 (docs/operate/kafka.md)"
             return Warning(code: code, message: message)
         }
         return [

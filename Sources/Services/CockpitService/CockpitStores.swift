@@ -79,7 +79,7 @@ struct CockpitStores {
         } catch {
             let advice =
                 ". It holds the users' follow-up marks, which rfmd cannot rebuild: restore it from a backup, "
-                + "or add .aside to its name to start without them (docs/tasks/run-the-cockpit.md)"
+                + "or add .aside to its name to start without them (docs/cockpit/access.md)"
             throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }
@@ -100,7 +100,7 @@ struct CockpitStores {
         } catch {
             let advice =
                 ". It holds the campaign results: restore it from a backup, or add .aside to its name to keep only "
-                + "what the topics still have (docs/tasks/back-up.md)"
+                + "what the topics still have (docs/operate/recover.md)"
             throw TextFailure(text: "\(path): \(error.text)\(error.isCorrupt ? advice : "")")
         }
     }

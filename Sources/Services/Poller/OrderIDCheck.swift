@@ -13,7 +13,7 @@ extension PulledOrderStore {
         if !isRecounted, try onDisk(database.number("SELECT id_rule <> ? FROM progress, orders LIMIT 1", rule)) == 1 {
             throw PullFailure(
                 "the input's prefix or its field order_id has changed, so the orders would count twice",
-                remedy: "take that change back, or see the limits in docs/pull.md")
+                remedy: "take that change back, or see the limits in docs/orders/pull.md")
         }
         try onDisk(database.run("UPDATE progress SET id_rule = ?", rule))
     }
@@ -36,7 +36,7 @@ extension PulledOrderStore {
             if let (old, new) = try onDisk(renamedOrder(in: reading)) {
                 throw PullFailure(
                     "the query has changed the order ids, such as '\(old)' to '\(new)', so the orders would count twice",
-                    remedy: "restore the former order_id, or see 'Changing the order ids' in docs/sql.md")
+                    remedy: "restore the former order_id, or see 'Changing the order ids' in docs/orders/sql.md")
             }
             try onDisk(database.execute("DROP TABLE added"))
         }

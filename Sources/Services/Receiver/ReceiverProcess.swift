@@ -65,7 +65,7 @@ package final class ReceiverProcess {
     private func apply(_ configuration: Configuration) throws {
         try configuration.requireNoRestart(of: .receiver, after: startedWith)
         if configuration.settings.receive.routes.isEmpty {
-            throw TextFailure(text: "\(configuration.settings.file) needs receive.routes: see docs/receive.md")
+            throw TextFailure(text: "\(configuration.settings.file) needs receive.routes: see docs/orders/webhooks.md")
         }
         routes = try configuration.receiveRoutes()
         let pulled = configuration.topicsCoveredByPulls

@@ -1,4 +1,5 @@
-// The counters and the readiness of `rfmd receive`. The metric names are a public interface, listed in docs/metrics.md.
+// The counters and the readiness of `rfmd receive`. The metric names are a public interface, listed in
+// docs/reference/metrics.md.
 import Folders
 import HTTPServer
 import Hosting

@@ -1,5 +1,5 @@
 // The HTTP endpoints of the sender (`rfmd deliver`), which passes events on to webhooks, chats and marketing systems.
-// The metric names are a public interface, listed in docs/metrics.md.
+// The metric names are a public interface, listed in docs/reference/metrics.md.
 import Delivery
 import HTTPServer
 import Hosting

@@ -1,4 +1,4 @@
-// The latest time that is known to have come, against which a leap of the clock is measured (docs/inputs.md).
+// The latest time that is known to have come, against which a leap of the clock is measured (docs/orders/inputs.md).
 import Synchronization
 
 /// Processes share the time through `load` and `store`. Times are in ms since the Unix epoch. Any thread may use it.

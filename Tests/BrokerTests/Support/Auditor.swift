@@ -1,7 +1,7 @@
-// Checks the exactly-once guarantee (docs/guarantees.md). The auditor replays the committed journal through the engine,
-// without using the worker's loop, and compares the result with what a consumer reads. The journal is the topic that
-// records each batch. A shard's journal starts with a genesis (batch 0), and each later batch consists of slices, which
-// name the input offsets that were applied. An effect is an engine decision that becomes an output event.
+// Checks the exactly-once guarantee (docs/concepts/guarantees.md). The auditor replays the committed journal through
+// the engine, without using the worker's loop, and compares the result with what a consumer reads. The journal is the
+// topic that records each batch. A shard's journal starts with a genesis (batch 0), and each later batch consists of
+// slices, which name the input offsets that were applied. An effect is an engine decision that becomes an output event.
 import Codec
 import Engine
 import Foundation

@@ -40,7 +40,7 @@ extension DeliverCommand {
         let orphanLines = orphans.map { "\($0.destination): \($0.text)\n" }.joined()
         guard !statuses.isEmpty else {
             return printOut(
-                "\(invocation.configPath) has no destinations. See docs/tasks/deliver-events.md.\n\(orphanLines)")
+                "\(invocation.configPath) has no destinations. See docs/events/delivery.md.\n\(orphanLines)")
         }
         let header = ["destination", "kind", "state"] + QueueCounts.all.map(\.name) + ["lag", "oldest"]
         let rows = statuses.map { status -> [String] in

@@ -58,7 +58,7 @@ enum ExploreCommand {
             commands.append("# In the configuration's money section, add: rates: { \(rates) }")
         }
         if invocation.value("config") != nil && settings.address.isEmpty {
-            commands.append("# In the configuration, set data and inputs (docs/configuration.md).")
+            commands.append("# In the configuration, set data and inputs (docs/reference/configuration.md).")
         }
         commands +=
             settings.kafka.bootstrap.isEmpty ? serveCommands(invocation, files, config) : kafkaCommands(files, config)
@@ -87,7 +87,7 @@ enum ExploreCommand {
         var commands = ["\(NextStep.program) run \(config)    \(keepsRunning)"]
         if files.hasEventFiles {
             commands.append(
-                "# Produce the event files to the topic, keyed by customer id (docs/tasks/connect-a-shop.md).")
+                "# Produce the event files to the topic, keyed by customer id (docs/orders/topics.md).")
         }
         if let arguments = files.importArguments {
             commands.append("\(NextStep.program) import \(arguments) \(config) --send --fit")

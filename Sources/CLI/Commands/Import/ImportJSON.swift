@@ -1,4 +1,4 @@
-// Prints the lines of `rfmd import --json`, which the cockpit's upload reads. docs/import.md describes them.
+// Prints the lines of `rfmd import --json`, which the cockpit's upload reads. docs/orders/import.md describes them.
 import Guesser
 import Import
 import Model

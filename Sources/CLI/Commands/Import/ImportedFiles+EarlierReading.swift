@@ -31,7 +31,8 @@ extension ImportedFiles {
             text:
                 "nothing was sent: a table with these columns was imported \(options), so its orders could count twice. "
                 + "Choose the same columns again, or upload the files in the cockpit, which first shows what would change. "
-                + "If that import was wrong, first take it back with 'rfmd undo', or from a backup (docs/uploads.md)")
+                + "If that import was wrong, first take it back with 'rfmd undo', or from a backup (docs/orders/files.md)"
+        )
     }
 
     func readingToRemember(_ settings: Settings) -> (files: [String], answers: [String]) {

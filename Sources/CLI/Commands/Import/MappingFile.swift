@@ -1,4 +1,4 @@
-// Reads and writes mapping files, which hold an import's answers, one on each line (docs/meaning.md).
+// Reads and writes mapping files, which hold an import's answers, one on each line (docs/orders/import.md).
 import Import
 import ImportSending
 import Model

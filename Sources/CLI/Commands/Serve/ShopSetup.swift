@@ -74,7 +74,7 @@ struct ShopSetup {
         let name = NewConfigurationFile.split(stem).name
         var lines = [
             "# rfmd's configuration. After a change, run 'rfmd reload --config' with the path of this file.",
-            "# docs/configuration.md describes every key. The package installs the folder docs as /usr/share/doc/rfmd.",
+            "# docs/reference/configuration.md describes every key. The package installs the folder docs as /usr/share/doc/rfmd.",
             "", "# The folder with all of the shop's data.",
             "data: \(YAMLText.quoted("\(name)-data"))",
             "", "# A backup is made here every night. Copy these files to another disk, or choose a folder on one.",
@@ -86,17 +86,20 @@ struct ShopSetup {
             "inputs:", "  - topic: \(Self.input)",
             "", "# These tiers and warnings are fitted to your customers. 'rfmd presets' lists others.",
             "preset: adaptive",
-            "", "identity: {}               # a guest keeps their history when they register (docs/identity.md)",
-            "visitors: { keep: 30d }    # anonymous ids are not customers until they log in or buy (docs/visitors.md)",
-            "erasure: { within: 30d }   # 'rfmd erase' removes every copy within this time (docs/erasure.md)",
+            "", "identity: {}               # a guest keeps their history when they register (docs/people/identity.md)",
+            "visitors: { keep: 30d }    # anonymous ids are not customers until they log in or buy (docs/people/identity.md)",
+            "erasure: { within: 30d }   # 'rfmd erase' removes every copy within this time (docs/people/erasure.md)",
             "outputs: { profiles: true }   # each customer's current state, for a table in PostgreSQL",
-            "", "contact:", "  wait_for_orders: true   # no win-backs while orders may be missing (docs/sources.md)",
+            "", "contact:",
+            "  wait_for_orders: true   # no win-backs while orders may be missing (docs/orders/sources.md)",
         ]
-        lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]
+        lines += [
+            "", "# rfmd collects only these fields (docs/rules/portraits.md). Contact fields hold personal data.",
+        ]
         lines += schema.withConsent.configurationLines
         lines += [
             "", "cockpit:", "  listen: \(address(1))", "  editing: true   # managers may change rules and campaigns",
-            "  uploads: true   # managers may upload exports of orders (docs/uploads.md)",
+            "  uploads: true   # managers may upload exports of orders (docs/orders/files.md)",
         ]
         if "\(stem)-data/cockpit.socket".utf8.count > StatePaths.maxSocketBytes {
             lines += ["  socket: \(StatePaths.shortSocket())"]

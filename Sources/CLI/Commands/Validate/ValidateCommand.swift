@@ -189,7 +189,7 @@ struct ValidateCommand {
         ]
         let text =
             "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). Until there "
-            + "is one, comparisons with fitted values are false. Create it with 'rfmd fit --apply' (docs/presets.md)."
+            + "is one, comparisons with fitted values are false. Create it with 'rfmd fit --apply' (docs/reference/presets.md)."
         return "\n\(TextTable.wrapped(text, indent: 0))\n"
     }
 

@@ -1,4 +1,4 @@
-# Flat JSON with rfmd's own field names (docs/inputs.md).
+# Flat JSON with rfmd's own field names (docs/orders/inputs.md).
 source: { name: native, role: events, priority: 3 }
 kind:
   at: /type

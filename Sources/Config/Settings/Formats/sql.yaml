@@ -1,4 +1,4 @@
-# The rows of a SQL query whose columns have the names of rfmd's fields (docs/sql.md).
+# The rows of a SQL query whose columns have the names of rfmd's fields (docs/orders/sql.md).
 source: { name: sql, role: database }
 events:
   # A CASE without an ELSE gives NULL, which must not count as paid.

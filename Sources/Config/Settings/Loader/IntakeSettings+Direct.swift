@@ -1,7 +1,8 @@
 // Keeps an input's meaning unchanged when `identity` or `erasure` is configured.
 //
-// rfmd can read an input in two ways. A direct input is decoded as it is (docs/inputs.md). Any other input goes through
-// the intake, the stage that converts and repartitions records, whose mapping language has slightly different rules.
+// rfmd can read an input in two ways. A direct input is decoded as it is (docs/orders/inputs.md). Any other input goes
+// through the intake, the stage that converts and repartitions records, whose mapping language has slightly different
+// rules.
 // With `identity` or `erasure`, every input goes through the intake, which tries the direct decoder first. This file
 // translates the settings of a direct input into that language, for the records that only the intake can read.
 

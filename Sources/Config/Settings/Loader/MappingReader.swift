@@ -1,5 +1,5 @@
-// Parses a mapping, which describes where the fields of an event are in a topic's records (docs/mapping.md). A mapping
-// is written in an entry of `inputs` or in a separate format file.
+// Parses a mapping, which describes where the fields of an event are in a topic's records (docs/orders/mapping.md). A
+// mapping is written in an entry of `inputs` or in a separate format file.
 import Model
 
 struct MappingReader {

@@ -1,6 +1,6 @@
 // Reads `attributes`, `dimensions` and `actions`, which declare the extra data that rfmd collects about customers
-// (docs/portraits.md). An attribute is a fact about a customer, a dimension is a fact about an order, and an action is
-// the purpose of a click, such as `cart`.
+// (docs/rules/portraits.md). An attribute is a fact about a customer, a dimension is a fact about an order, and an
+// action is the purpose of a click, such as `cart`.
 import Model
 
 extension SettingsLoader {

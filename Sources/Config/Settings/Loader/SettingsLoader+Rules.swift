@@ -285,7 +285,7 @@ extension SettingsLoader {
     }
 
     /// Reads a ladder's margin and returns it in thousandths. The margin is a factor from 1 to 10 that loosens the
-    /// thresholds of the customer's current rung (docs/rules.md).
+    /// thresholds of the customer's current rung (docs/rules/language.md).
     private static func margin(_ ladder: inout Section) -> Int64? {
         guard let text = ladder.text("margin") else { return nil }
         guard let margin = try? Decimal(text.value).minorUnits(exponent: 3), (1_000...10_000).contains(margin) else {

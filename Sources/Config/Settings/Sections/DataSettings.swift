@@ -34,7 +34,7 @@ extension SettingsLoader {
             problems.add(
                 at: data,
                 "takes the place of Kafka: remove either this key, or kafka.bootstrap and kafka.properties. To move "
-                    + "between the two, follow docs/tasks/move.md")
+                    + "between the two, follow docs/operate/move.md")
         }
         func place(_ setting: inout Located<String>, at name: String) {
             if !setting.isExplicit { setting.value = "\(data.value)/\(name)" }

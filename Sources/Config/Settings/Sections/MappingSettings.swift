@@ -1,6 +1,6 @@
 // The parsed form of a mapping, which describes where the fields of an event are in a topic's records
-// (docs/mapping.md). The intake stage uses the mapping to convert those records to rfmd's native format. Besides the
-// standard fields, a mapping can supply attributes (facts about a customer) and dimensions (facts about an order).
+// (docs/orders/mapping.md). The intake stage uses the mapping to convert those records to rfmd's native format. Besides
+// the standard fields, a mapping can supply attributes (facts about a customer) and dimensions (facts about an order).
 
 package struct MappingSettings: Sendable {
     /// The source of a field's value.
@@ -166,7 +166,7 @@ package struct MappingSettings: Sendable {
     package static let shortNames = ["channel", "region", "store", "category", "coupon", "product"]
 }
 
-/// A format file's `source` section, which describes the system that writes the records (docs/mapping.md).
+/// A format file's `source` section, which describes the system that writes the records (docs/orders/mapping.md).
 package struct SourceTraits: Sendable {
     package enum Role: String, CaseIterable, Sendable {
         case shop, payments, tracker, database, events

@@ -1,5 +1,5 @@
-// The `playbooks`, `contact` and `campaigns` sections as written (docs/playbooks.md). A value is nil if its default
-// applies. Durations are in milliseconds, and amounts are in major units of the base currency.
+// The `playbooks`, `contact` and `campaigns` sections as written (docs/cockpit/campaigns.md). A value is nil if its
+// default applies. Durations are in milliseconds, and amounts are in major units of the base currency.
 //
 // A playbook is an automated campaign triggered by a warning, a tag or a segment change. Its arms are the variants of
 // its action, and its holdout is the control group, which is not contacted.

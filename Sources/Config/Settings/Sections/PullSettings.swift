@@ -1,4 +1,4 @@
-// The `pull` section, which lists the inputs whose orders the daemon fetches itself (docs/pull.md).
+// The `pull` section, which lists the inputs whose orders the daemon fetches itself (docs/orders/pull.md).
 import Model
 
 package struct PullSettings: Sendable {

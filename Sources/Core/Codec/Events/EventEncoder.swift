@@ -1,5 +1,5 @@
-// Encodes effects, which are the engine's decisions, as CloudEvents 1.0 in JSON (docs/events.md). For example, an
-// effect may raise a warning or move a customer to another segment. A segmentation is called a ladder.
+// Encodes effects, which are the engine's decisions, as CloudEvents 1.0 in JSON (docs/events/subscribe.md). For
+// example, an effect may raise a warning or move a customer to another segment. A segmentation is called a ladder.
 import Model
 import Rules
 

@@ -1,4 +1,4 @@
-// Writes the fields that are specific to events about campaigns (docs/events.md).
+// Writes the fields that are specific to events about campaigns (docs/events/subscribe.md).
 //
 // An automated campaign is called a playbook. When a customer enters one, a trial event records which arm, or variant,
 // they were assigned to. An action event then asks another system to contact them, and a feedback event reports how

@@ -1,5 +1,5 @@
 // Prepares the constant JSON of the output events, once for each version of the rules. All the JSON between two
-// variable values is stored as one piece. docs/events.md shows a complete event.
+// variable values is stored as one piece. docs/events/subscribe.md shows a complete event.
 //
 // Many events concern a ladder, which is an ordered list of customer segments called rungs.
 import Model

@@ -1,4 +1,4 @@
-// Defines the fields of a profile, and encodes it as one flat JSON object (docs/profiles.md).
+// Defines the fields of a profile, and encodes it as one flat JSON object (docs/events/profiles.md).
 import Model
 import Rules
 

@@ -1,4 +1,4 @@
-// Finds out whether a directly read record marks its customer id as anonymous (docs/visitors.md).
+// Finds out whether a directly read record marks its customer id as anonymous (docs/people/identity.md).
 import CSimdJSON
 import Model
 

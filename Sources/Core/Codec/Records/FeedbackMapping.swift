@@ -1,5 +1,5 @@
 // Describes where to find the campaign, the feedback kind and the arm (campaign variant) in a topic's feedback events.
-// Feedback is a marketing system's report that a customer has, for example, opened a message (docs/inputs.md).
+// Feedback is a marketing system's report that a customer has, for example, opened a message (docs/orders/inputs.md).
 import Model
 
 /// The fields specific to feedback events.

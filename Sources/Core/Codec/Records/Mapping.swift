@@ -152,7 +152,7 @@ package struct Mapping: Sendable, Equatable {
     /// the configuration maps a name to `order`.
     private static let commonKinds: [String: Kind] = ["purchase": .purchase, "refund": .refund, "click": .click]
 
-    /// Returns the mapping for flat JSON with the field names of docs/inputs.md.
+    /// Returns the mapping for flat JSON with the field names of docs/orders/inputs.md.
     package static func native(topic: String) -> Mapping {
         var mapping = flat(topic: topic, under: [""])
         mapping.kinds["order"] = .order

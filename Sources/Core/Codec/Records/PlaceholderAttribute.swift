@@ -1,4 +1,4 @@
-// Recognises the values that forms and shops store for a missing or erased attribute (docs/portraits.md).
+// Recognises the values that forms and shops store for a missing or erased attribute (docs/rules/portraits.md).
 import Model
 
 extension PortraitValue {

@@ -1,6 +1,6 @@
 // Describes where a topic's records hold the data for a portrait, which is rfmd's profile of a customer
-// (docs/portraits.md). That data consists of the customer's attributes, an order's dimensions, such as its category,
-// and a click's action, such as `cart`.
+// (docs/rules/portraits.md). That data consists of the customer's attributes, an order's dimensions, such as its
+// category, and a click's action, such as `cart`.
 import Model
 
 /// The mapping lists only the names that the configuration declares, so it is empty if portraits are not used.

@@ -26,7 +26,7 @@ package enum RejectionReason: UInt8, CaseIterable, Sendable {
     case noOrder
 
     /// The limits that apply to a whole shard (the state of one partition). The operator is notified when one is
-    /// reached (`limits` in docs/configuration.md).
+    /// reached (`limits` in docs/reference/configuration.md).
     package static let shardLimits: [RejectionReason] = [.limitCustomers, .limitBytes]
 
     /// The stable name that appears in dead letters, logs and summaries.

@@ -86,8 +86,8 @@ extension EngineInput {
 /// The reason why an output event, such as a tier change or a warning, is not emitted.
 public enum Mute: UInt8, Sendable {
     case none
-    /// The output event was caused by backfill (docs/events.md). If a warning is raised this way, its resolution is
-    /// muted too.
+    /// The output event was caused by backfill (docs/events/subscribe.md). If a warning is raised this way, its
+    /// resolution is muted too.
     case backfill
     /// The output event was already emitted before the state was rebuilt from the inputs. If a warning is raised this
     /// way, its resolution is emitted.

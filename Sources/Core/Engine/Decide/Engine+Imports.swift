@@ -1,4 +1,4 @@
-// Lets a shop live on files (docs/uploads.md, "Between two files").
+// Lets a shop live on files (docs/orders/files.md, "Between two files").
 //
 // Such a shop's orders are known only up to the end of its latest file, so a customer's silence after that proves
 // nothing. The rules therefore see the time stand still there, while the engine's clock goes on for the playbooks.

@@ -1,4 +1,4 @@
-// Runs the playbooks, which are automated campaigns, for one customer (docs/playbooks.md).
+// Runs the playbooks, which are automated campaigns, for one customer (docs/cockpit/campaigns.md).
 //
 // When a playbook's trigger fires, the customer first waits. They then enter the playbook, unless there is a reason to
 // skip them. Each entry is called a trial, because it assigns the customer either to the control group, called the

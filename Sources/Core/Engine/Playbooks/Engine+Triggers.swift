@@ -1,4 +1,4 @@
-// Decides which changes trigger playbooks (docs/playbooks.md, "Triggers").
+// Decides which changes trigger playbooks (docs/cockpit/campaigns.md, "Triggers").
 import Model
 import Rules
 

@@ -1,5 +1,5 @@
 // The periods in which orders may be missing, because a source has stopped. A customer's silence proves nothing then,
-// so the playbooks that it has triggered keep waiting (docs/sources.md).
+// so the playbooks that it has triggered keep waiting (docs/orders/sources.md).
 import Model
 
 /// A timer may fire some slices after it was due, so the engine needs the periods and not only the present state.

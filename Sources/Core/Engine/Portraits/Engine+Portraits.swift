@@ -1,6 +1,6 @@
 // Updates a customer's portrait from an event. A portrait is a sorted list of items that holds the customer's
 // attributes (such as their region), the dimensions of their orders (such as the category), and their daily click
-// counts for each action (such as `cart`). docs/portraits.md states which value wins when events disagree.
+// counts for each action (such as `cart`). docs/rules/portraits.md states which value wins when events disagree.
 import Model
 import Rules
 

@@ -1,4 +1,4 @@
-// What a customer has said about a consent, and for which email address (docs/consent.md).
+// What a customer has said about a consent, and for which email address (docs/people/consent.md).
 
 package struct ConsentStatement: Sendable {
     /// The raw value is that of a consent in a `PortraitUpdate`. A consent attribute holds one of the first three.
@@ -93,8 +93,8 @@ extension PortraitSchema {
     }
 }
 
-/// Says whose event an anonymous call is (docs/visitors.md). The intake writes it into a call that has contacts or
-/// consents, and the decoder passes it on as the first value of the `PortraitUpdate`.
+/// Says whose event an anonymous call is (docs/people/identity.md). The intake writes it into a call that has contacts
+/// or consents, and the decoder passes it on as the first value of the `PortraitUpdate`.
 package enum AnonymousCall: Int, CaseIterable, Sendable {
     /// The event's customer is the anonymous id itself.
     case own

@@ -1,6 +1,6 @@
 // The attributes, order dimensions and click actions that a configuration declares. Together they make up a customer's
-// portrait, or profile (docs/portraits.md). Other code refers to each name by its index in these lists. That index is
-// called a field.
+// portrait, or profile (docs/rules/portraits.md). Other code refers to each name by its index in these lists. That
+// index is called a field.
 
 package struct PortraitSchema: Sendable, Hashable {
     package enum AttributeType: String, Sendable, CaseIterable {

@@ -1,4 +1,4 @@
-// A customer's current state, as `rfm.profiles` and the lookup publish it (docs/profiles.md).
+// A customer's current state, as `rfm.profiles` and the lookup publish it (docs/events/profiles.md).
 
 /// The indexes in a profile refer to the rules under which it was read. Times are in ms.
 package struct Profile: Sendable {

@@ -1,6 +1,6 @@
-// The configured definition of a playbook (docs/playbooks.md). A playbook is an automated campaign: after a trigger
-// fires, the customer enters it and is assigned to one of its arms (variants of the action) or to the holdout (control
-// group). This type has only what affects the engine's decisions and events, so it leaves out costs.
+// The configured definition of a playbook (docs/cockpit/campaigns.md). A playbook is an automated campaign: after a
+// trigger fires, the customer enters it and is assigned to one of its arms (variants of the action) or to the holdout
+// (control group). This type has only what affects the engine's decisions and events, so it leaves out costs.
 import Model
 
 package struct PlaybookSource: Sendable, Equatable {

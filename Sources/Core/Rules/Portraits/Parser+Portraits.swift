@@ -1,5 +1,5 @@
 // Parses the expressions that read a customer's portrait, which is their profile: attributes such as `customer.region`,
-// tags, clicks by action, and order dimensions such as `category` (docs/portraits.md).
+// tags, clicks by action, and order dimensions such as `category` (docs/rules/portraits.md).
 import Model
 
 extension Parser {

@@ -1,5 +1,5 @@
 // Gives rules and queries access to one customer's portrait, which is their profile: attributes, tags, clicks by
-// action, and order dimensions such as categories (docs/portraits.md). A field is the index of a name in
+// action, and order dimensions such as categories (docs/rules/portraits.md). A field is the index of a name in
 // `PortraitSchema`, and a code identifies a string in the shard's string table.
 import Model
 

@@ -1,7 +1,7 @@
 // Lists the features (the per-customer values that a rule can read) and their properties.
 import Model
 
-/// A value that rfmd computes for each customer and that rules refer to by name (docs/rules.md).
+/// A value that rfmd computes for each customer and that rules refer to by name (docs/rules/language.md).
 ///
 /// Every switch over this enum is exhaustive on purpose. A new case does not compile until it has a descriptor (below),
 /// a value (CompiledRule.swift) and a timer (NextChange.swift). A timer makes rfmd evaluate a rule again when a value

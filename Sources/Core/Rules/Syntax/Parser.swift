@@ -1,7 +1,7 @@
 // Parses a rule, such as `orders(90d) >= 5`, into a syntax tree. The operators and their precedence are those of CEL. A
-// rule can read features, ladders and the fit. Features are the per-customer values listed in docs/rules.md. A ladder
-// is a segmentation, and a rung is one of its segments. The fit is the churn model and the statistics learned from the
-// shop's customers.
+// rule can read features, ladders and the fit. Features are the per-customer values listed in docs/rules/language.md. A
+// ladder is a segmentation, and a rung is one of its segments. The fit is the churn model and the statistics learned
+// from the shop's customers.
 import Model
 
 /// The names that a rule may use, and the indexes that they compile to.

@@ -1,5 +1,5 @@
-// Describes which actions a destination receives, and when an action must wait (docs/delivery.md). An action is a
-// request from a playbook (an automated campaign) to contact one customer. It becomes stale if it expires or if the
+// Describes which actions a destination receives, and when an action must wait (docs/events/delivery.md). An action is
+// a request from a playbook (an automated campaign) to contact one customer. It becomes stale if it expires or if the
 // daemon withdraws it, for example because the customer has ordered.
 import Model
 import Rules

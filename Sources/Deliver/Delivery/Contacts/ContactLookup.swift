@@ -1,5 +1,5 @@
 // Fetches customers' contacts (personal data such as an email address) from the cockpit, rfmd's query server, through
-// its Unix socket (`POST /v1/contacts` in docs/api.md).
+// its Unix socket (`POST /v1/contacts` in docs/reference/api.md).
 import Codec
 import HTTPClient
 import Intake

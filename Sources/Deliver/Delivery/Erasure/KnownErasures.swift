@@ -1,5 +1,5 @@
 // A snapshot of the erased ids that the sender (`rfmd deliver`) knows about, and the rules for applying it to a message
-// (docs/delivery.md).
+// (docs/events/delivery.md).
 import Intake
 
 /// The list of erased ids, and how current it is. All times are in ms.

@@ -5,7 +5,7 @@ extension Pause {
     static func after(_ error: PostgresError, of destination: Destination) -> Pause {
         let text = error.text { destination.redacted($0) }
         guard case .reported(let code, let message) = error else { return .failing(text) }
-        if code == "42501" { return .misconfigured("\(text). Grant the privileges that docs/profiles.md lists") }
+        if code == "42501" { return .misconfigured("\(text). Grant the privileges that docs/events/profiles.md lists") }
         if message.contains("statement pooling") {
             return .misconfigured("\(text). Set the pooler's pool_mode to transaction or session, or bypass it")
         }

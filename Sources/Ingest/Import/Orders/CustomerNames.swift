@@ -43,7 +43,7 @@ package enum CustomerNames {
     }
 
     private static let mappingAdvice =
-        "or change the live input to use the same ids as the files (customer_id, docs/mapping.md) and rebuild the state (rfmd recount)"
+        "or change the live input to use the same ids as the files (customer_id, docs/orders/mapping.md) and rebuild the state (rfmd recount)"
 
     // MARK: The same id in a different spelling
 

@@ -1,4 +1,4 @@
-// Encodes the imported orders as events in rfmd's native input format, which docs/inputs.md describes.
+// Encodes the imported orders as events in rfmd's native input format, which docs/orders/inputs.md describes.
 import Codec
 import Model
 

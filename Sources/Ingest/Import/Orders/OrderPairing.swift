@@ -1,7 +1,7 @@
 // Pairs the files' orders with those that rfmd has stored for the same days or numbers.
 //
 // A row is a stored order if the buyer and the number agree, and a near miss is a question. Without a number, the time
-// and the amount stand for it. The first line that fits decides, and docs/import.md ("When a file disagrees with
+// and the amount stand for it. The first line that fits decides, and docs/orders/import.md ("When a file disagrees with
 // earlier ones") has an example of each question.
 //
 //     what agrees                 what differs   further condition            result

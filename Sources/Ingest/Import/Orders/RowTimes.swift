@@ -1,4 +1,4 @@
-// Estimates from a table's rows when it was exported, for a file that does not say so (docs/import.md).
+// Estimates from a table's rows when it was exported, for a file that does not say so (docs/orders/import.md).
 //
 // When two exports disagree about an order, the newer one wins, so an error in either direction changes revenue. A file
 // that seems too new, through one mistyped date, blocks the corrections in the next files. A file that seems too old

@@ -1,6 +1,6 @@
 // Carries a refusal from the person to their email addresses, and from an address to everyone who uses it
-// (docs/consent.md). It does not go on to their other addresses, except for one that is their id, so one shared address
-// cannot silence a chain of strangers.
+// (docs/people/consent.md). It does not go on to their other addresses, except for one that is their id, so one shared
+// address cannot silence a chain of strangers.
 import Codec
 import Model
 

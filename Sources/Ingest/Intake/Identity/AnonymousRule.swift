@@ -1,4 +1,5 @@
-// Finds out whether a mapped record marks its customer id as anonymous (docs/visitors.md), and passes the mark on.
+// Finds out whether a mapped record marks its customer id as anonymous (docs/people/identity.md), and passes the mark
+// on.
 import Codec
 import Model
 

@@ -1,4 +1,4 @@
-// The settings for merging and erasure (docs/identity.md and docs/erasure.md).
+// The settings for merging and erasure (docs/people/identity.md and docs/people/erasure.md).
 
 package struct IdentityPolicy: Equatable, Sendable {
     /// The maximum number of ids that can be merged into one customer, including the id that remains.

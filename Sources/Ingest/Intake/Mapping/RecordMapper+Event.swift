@@ -8,7 +8,8 @@ extension RecordMapper {
         package var kind: SourceMapping.Kind
         /// The customer id, which becomes the key of the output record.
         package var customer = UnsafeRawBufferPointer(start: nil, count: 0)
-        /// Flat JSON with the field names from docs/inputs.md. For a request, it has only the type and the customer.
+        /// Flat JSON with the field names from docs/orders/inputs.md. For a request, it has only the type and the
+        /// customer.
         package var json = UnsafeRawBufferPointer(start: nil, count: 0)
         /// True for backfill, which updates state without emitting events.
         package var isBackfill: Bool

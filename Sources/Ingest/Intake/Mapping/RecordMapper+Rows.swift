@@ -1,5 +1,5 @@
 // Maps a row of a SQL query. A webhook may be late or incomplete, but a row is the whole present state of its order.
-// A row that is unpaid or has no buyer therefore takes back what an earlier row has counted (docs/sql.md).
+// A row that is unpaid or has no buyer therefore takes back what an earlier row has counted (docs/orders/sql.md).
 import Codec
 import Model
 

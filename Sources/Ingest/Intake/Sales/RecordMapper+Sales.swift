@@ -1,4 +1,4 @@
-// Makes a sale count once, however many inputs report it (docs/several-sources.md). Each event's report is entered in
+// Makes a sale count once, however many inputs report it (docs/orders/sources.md). Each event's report is entered in
 // the ledger. The first row that fits the resulting sale then decides what becomes of the event:
 //
 //     the sale                        treatment  example

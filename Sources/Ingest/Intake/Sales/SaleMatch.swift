@@ -1,4 +1,4 @@
-// Decides whether the reports of two sources are one sale (docs/several-sources.md, "What proves that two records are
+// Decides whether the reports of two sources are one sale (docs/orders/sources.md, "What proves that two records are
 // one sale"). A shared number alone proves nothing, because other systems count from 1001 too.
 import Model
 

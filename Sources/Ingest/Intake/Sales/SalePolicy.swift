@@ -1,4 +1,4 @@
-// The part that one input plays when several inputs report the same sales (docs/several-sources.md).
+// The part that one input plays when several inputs report the same sales (docs/orders/sources.md).
 import Model
 
 /// The kinds of source, from the one that knows a sale best to the one that knows it least.

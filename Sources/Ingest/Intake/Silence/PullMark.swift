@@ -1,5 +1,5 @@
-// How far the poller has fetched the orders of one input (docs/pull.md). The intake stores a mark only once it has read
-// the records that it covers, so a restore or an undo takes the mark back together with the orders.
+// How far the poller has fetched the orders of one input (docs/orders/pull.md). The intake stores a mark only once it
+// has read the records that it covers, so a restore or an undo takes the mark back together with the orders.
 import Model
 
 /// All times are in ms, and 0 stands for none.

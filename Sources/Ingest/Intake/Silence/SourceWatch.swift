@@ -1,5 +1,6 @@
-// Notices that a source has stopped delivering, and tells the shards while orders may be missing (docs/sources.md).
-// It also tells them when a shop begins and ceases to live on files (docs/uploads.md).
+// Notices that a source has stopped delivering, and tells the shards while orders may be missing
+// (docs/orders/sources.md).
+// It also tells them when a shop begins and ceases to live on files (docs/orders/files.md).
 // It sees the sources' records in the order in which the intake maps them, and has no clock of its own.
 import Codec
 import Model

@@ -1,4 +1,4 @@
-// Fetches orders with a SQL query, each of whose rows is the current state of one order (docs/sql.md).
+// Fetches orders with a SQL query, each of whose rows is the current state of one order (docs/orders/sql.md).
 import Model
 import SQLClient
 

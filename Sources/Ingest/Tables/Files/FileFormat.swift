@@ -80,7 +80,7 @@ package enum FileFormat {
         if ["{\"", "{}", "[{", "[[", "[\"", "[]"].contains(where: text.hasPrefix) {
             let format = lines[0].hasPrefix("{") && lines[0].hasSuffix("}") && lines.count > 1 ? "NDJSON" : "JSON"
             return "\(format), not a table: \(exportAgain), or convert it with jq's @csv. "
-                + "rfmd replay and the intake can read JSON with a mapping (docs/mapping.md)"
+                + "rfmd replay and the intake can read JSON with a mapping (docs/orders/mapping.md)"
         }
         guard text.hasPrefix("<") || text.hasPrefix("mime-version:") else { return nil }
         if text.contains("<workbook") || text.contains("<ss:workbook") {

@@ -1,6 +1,6 @@
-// The counts and sums from which a marketing campaign's results are computed (docs/campaigns.md). A customer who enters
-// a campaign is assigned to either an arm or the holdout. An arm is one variant of the campaign, and the holdout is a
-// control group that is not contacted. Money is in minor units.
+// The counts and sums from which a marketing campaign's results are computed (docs/cockpit/campaigns.md). A customer
+// who enters a campaign is assigned to either an arm or the holdout. An arm is one variant of the campaign, and the
+// holdout is a control group that is not contacted. Money is in minor units.
 import Model
 
 /// One phase of a playbook, or an entire one-off or external campaign. A playbook is a campaign that rfmd runs whenever

@@ -1,6 +1,6 @@
-// Turns a marketing campaign's sums into uplift, profit and a verdict (docs/campaigns.md). Each arm, or variant of the
-// campaign, is compared with the holdout, a control group that is not contacted. If there is no holdout, each arm is
-// compared with its own customers before the campaign. Money is in minor units.
+// Turns a marketing campaign's sums into uplift, profit and a verdict (docs/cockpit/campaigns.md). Each arm, or variant
+// of the campaign, is compared with the holdout, a control group that is not contacted. If there is no holdout, each
+// arm is compared with its own customers before the campaign. Money is in minor units.
 import Model
 
 package struct CampaignResult: Sendable {

@@ -1,4 +1,4 @@
-// Previews and publishes changes to the rules (docs/editing.md).
+// Previews and publishes changes to the rules (docs/rules/change.md).
 import Analysis
 import Codec
 import Engine

@@ -1,4 +1,4 @@
-// An upload of order files, and the port through which the cockpit has it stored, read and sent (docs/uploads.md).
+// An upload of order files, and the port through which the cockpit has it stored, read and sent (docs/orders/files.md).
 import History
 
 package protocol UploadService: Sendable {

@@ -1,5 +1,5 @@
-// Parses events from the trials topic (docs/events.md) for the campaign store. A trial event either reports that a
-// customer entered or was skipped by a playbook (an automated campaign), or carries feedback such as "opened".
+// Parses events from the trials topic (docs/events/subscribe.md) for the campaign store. A trial event either reports
+// that a customer entered or was skipped by a playbook (an automated campaign), or carries feedback such as "opened".
 import Feed
 import History
 import Intake

@@ -1,5 +1,5 @@
-// Parses the daemon's own output events, in structured or binary mode (docs/events.md), into changes for the history
-// store. A change is a move to another rung (segment) of a ladder (segmentation), or a warning being raised or
+// Parses the daemon's own output events, in structured or binary mode (docs/events/subscribe.md), into changes for the
+// history store. A change is a move to another rung (segment) of a ladder (segmentation), or a warning being raised or
 // resolved.
 import Feed
 import History

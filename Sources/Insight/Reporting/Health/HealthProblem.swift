@@ -1,5 +1,5 @@
 // Something about the running shop that a person must put right. `rfmd status`, the metrics, the cockpit and the alert
-// events all show the same list of these (docs/tasks/monitor.md).
+// events all show the same list of these (docs/operate/monitor.md).
 
 package struct HealthProblem: Equatable, Sendable {
     /// The gravest comes first. The names are a public interface.

@@ -1,4 +1,4 @@
-// How far the daemon has fetched the orders of one input (docs/pull.md).
+// How far the daemon has fetched the orders of one input (docs/orders/pull.md).
 
 package struct PullProgress: Equatable, Sendable {
     package var topic: String

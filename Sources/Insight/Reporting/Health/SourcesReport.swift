@@ -1,5 +1,5 @@
 // What the daemon and the receiver report about each source, for the Operations view and for the alerts about sources
-// that have stopped (docs/sources.md).
+// that have stopped (docs/orders/sources.md).
 import Intake
 import Model
 

@@ -1,6 +1,6 @@
-// Decides which alerts to raise and which to resolve, and encodes their CloudEvents (docs/events.md). An alert reports
-// an unusual value for the whole shop, such as a rise in churn. An episode lasts from when an alert is raised until it
-// is resolved.
+// Decides which alerts to raise and which to resolve, and encodes their CloudEvents (docs/events/subscribe.md). An
+// alert reports an unusual value for the whole shop, such as a rise in churn. An episode lasts from when an alert is
+// raised until it is resolved.
 import History
 import Model
 

@@ -41,6 +41,6 @@ package struct Caveats: Sendable {
     static func sentence(incompleteCustomers count: Int) -> String? {
         if count == 0 { return nil }
         return "a limit has rolled up the orders of \(count.counted("customer")) early, "
-            + "so their values in long windows are too low (docs/limits.md)"
+            + "so their values in long windows are too low (docs/reference/limits.md)"
     }
 }

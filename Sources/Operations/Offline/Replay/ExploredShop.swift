@@ -142,10 +142,11 @@ package struct ExploredShop {
         if pendingDowngrades > 0 {
             report +=
                 "\(pendingDowngrades.counted("customer is", "customers are")) in the grace period before a downgrade. A daemon that imports "
-                + "these orders grants no grace period, so it starts with fewer customers in the higher tiers (docs/past.md)\n"
+                + "these orders grants no grace period, so it starts with fewer customers in the higher tiers (docs/cockpit/views.md)\n"
         }
         if refusedCount > 0 {
-            report += "Left out: \(refusedCount.counted("event")) that exceeded a state limit (docs/limits.md)\n"
+            report +=
+                "Left out: \(refusedCount.counted("event")) that exceeded a state limit (docs/reference/limits.md)\n"
         }
     }
 

@@ -28,7 +28,7 @@ extension PullAddition {
         lines += [
             "Times without a zone are read in \(zone.name)."
                 + (zone.name == "UTC" ? "" : " If the database stores UTC, add --set pull.zone=UTC."),
-            "A row whose time of change is NULL is fetched only if the query allows for that (docs/sql.md).",
+            "A row whose time of change is NULL is fetched only if the query allows for that (docs/orders/sql.md).",
         ]
         change.reporter.result(lines.map { ShellText.escaped($0) + "\n" }.joined())
         if change.changesText && !change.caller.confirms(isNew ? "Add this source?" : "Change this source?") {

@@ -50,7 +50,7 @@ struct PullAddition {
         guard isNew else { return }
         throw Addition.Refusal(
             text: "--query-file is required: a SELECT with the columns order_id, customer_id, amount, status and "
-                + "occurred_at (docs/sql.md)")
+                + "occurred_at (docs/orders/sql.md)")
     }
 
     private func setAddress() throws {

@@ -48,7 +48,7 @@ extension Configuration {
     private var visitorAdvice: [Advice] {
         guard settings.visitors == nil, let tracker = settings.inputs.first(where: \.isTracker) else { return [] }
         let message =
-            "every anonymous id of this tracker becomes a customer for ever: add visitors: { keep: 30d } (docs/visitors.md)"
+            "every anonymous id of this tracker becomes a customer for ever: add visitors: { keep: 30d } (docs/people/identity.md)"
         return [Advice(text: message, location: tracker.topic.location, key: "visitors")]
     }
 
@@ -64,7 +64,7 @@ extension Configuration {
         if settings.identity != nil { return lists }
         let message =
             "finding a person by address needs 'identity', so an unsubscribe that names only an address does not "
-            + "reach their account: add identity: {} (docs/identity.md)"
+            + "reach their account: add identity: {} (docs/people/identity.md)"
         return [Advice(text: message, location: start, key: "identity")] + lists
     }
 
@@ -72,7 +72,7 @@ extension Configuration {
         guard settings.schema.fields(of: .consent).count > 1, version.contact.consent == nil else { return [] }
         let message =
             "refusing any one consent keeps a customer from follow-up lists and marketing systems: if only one of "
-            + "them should decide, name it here (docs/playbooks.md)"
+            + "them should decide, name it here (docs/cockpit/campaigns.md)"
         return [Advice(text: message, location: FileLocation(line: 1, column: 1), key: "contact.consent")]
     }
 
@@ -86,7 +86,7 @@ extension Configuration {
         let rules = [("at_most", "{ times: 2, in: 7d }")] + (shouldWait ? [("wait_for_orders", "true")] : [])
         let message =
             "no rule limits how often playbooks have '\(destination.name.value)' mail a customer: add "
-            + "\(rules.map { "\($0): \($1)" }.joined(separator: " and ")) to the section 'contact' (docs/playbooks.md)"
+            + "\(rules.map { "\($0): \($1)" }.joined(separator: " and ")) to the section 'contact' (docs/cockpit/campaigns.md)"
         return [
             Advice(
                 text: message, location: destination.name.location, key: "contact",
@@ -117,7 +117,7 @@ extension Configuration {
             return Advice(
                 text:
                     "the customer id itself is sent as '\(identifier.value)'. Unless every id is one, set 'contact' to the "
-                    + "attribute that holds it (docs/destinations/marketing.md)", location: identifier.location,
+                    + "attribute that holds it (docs/events/marketing.md)", location: identifier.location,
                 key: identifier.key)
         }
         guard destination.kind == .klaviyo else { return nil }

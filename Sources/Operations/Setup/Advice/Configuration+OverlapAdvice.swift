@@ -1,4 +1,4 @@
-// Warns of inputs that probably report a shop's sales again, in records that may not prove it (docs/several-sources.md).
+// Warns of inputs that probably report a shop's sales again, in records that may not prove it (docs/orders/sources.md).
 import Config
 import Intake
 import Settings
@@ -14,7 +14,7 @@ extension Configuration {
             let both = "'\(input.topic.value)' and '\(shop.topic.value)'"
             func advice(_ key: String, _ text: String, settings: [(key: String, value: String)] = []) -> Advice {
                 Advice(
-                    text: "\(text) (docs/several-sources.md)", location: input.topic.location, key: key,
+                    text: "\(text) (docs/orders/sources.md)", location: input.topic.location, key: key,
                     settings: settings, input: input)
             }
             if input.overlap != nil || shop.intake?.format?.traits?.provenProviders.contains(input.formatName) == true {

@@ -27,7 +27,7 @@ package struct KafkaRequirements {
         Topics that rfmd creates at startup if they are missing:
 
         \(topicLines.map { "  \($0)\n" }.joined())
-        ACLs that rfmd's Kafka user needs, if ACLs are enabled (see also docs/tasks/secure.md):
+        ACLs that rfmd's Kafka user needs, if ACLs are enabled (see also docs/operate/secure.md):
 
         \(commands.map { "  \($0)\n" }.joined())
         """
@@ -93,7 +93,8 @@ package struct KafkaRequirements {
             add(["Read"], "topic", [outputs.identity] + erased)
         }
         if configuration.settings.cockpit.uploads {
-            commands.append("# rfmd cockpit imports uploads, which the ACLs above allow (docs/import.md#kafka-acls)")
+            commands.append(
+                "# rfmd cockpit imports uploads, which the ACLs above allow (docs/orders/import.md#kafka-acls)")
         }
         if configuration.settings.cockpit.publishesAlerts {
             commands.append("# rfmd cockpit creates the alerts topic and publishes to it")

@@ -35,7 +35,7 @@ struct PortraitReport {
         }
         if dropped > 0 {
             lines.append(
-                .init(name: "dropped", value: dropped.counted("unusable value"), path: "see docs/portraits.md"))
+                .init(name: "dropped", value: dropped.counted("unusable value"), path: "see docs/rules/portraits.md"))
         }
         return lines
     }

@@ -1,5 +1,6 @@
 // Detects patterns in sample records, such as free orders or late payments, and builds the advice that `rfmd validate`
-// prints about them. Only the shop can say what such a pattern means. Each pattern has a section in docs/mapping.md.
+// prints about them. Only the shop can say what such a pattern means. Each pattern has a section in
+// docs/orders/mapping.md.
 import Codec
 import Intake
 import Model
@@ -81,32 +82,32 @@ package struct ShopPatterns {
         if hasSkippedDeletion {
             add(
                 "Some records delete an order. They are skipped, so the order is still counted. If you only delete orders that were created by mistake, follow the recipe in:",
-                "docs/mapping.md#deleted-orders")
+                "docs/orders/mapping.md#deleted-orders")
         }
         if let deletionMark {
             add(
-                "Some orders are counted even though \(deletionMark) marks them as deleted. To exclude them, add this line to the input (docs/mapping.md#deleted-orders):",
+                "Some orders are counted even though \(deletionMark) marks them as deleted. To exclude them, add this line to the input (docs/orders/mapping.md#deleted-orders):",
                 "deleted: \(deletionMark)")
         }
         if let path = parentPathByOrder.filter({ orders.contains($0.key) }).values.min() {
             add(
-                "Some orders refer to a parent order in \(path), and both are counted. If they only repeat part of the parent, add this line to the input (docs/mapping.md#sub-orders):",
+                "Some orders refer to a parent order in \(path), and both are counted. If they only repeat part of the parent, add this line to the input (docs/orders/mapping.md#sub-orders):",
                 "events: [{ type: skip, when: { \(path): { not: [0, null] } } }]")
         }
         if hasFreeOrder {
             add(
-                "Some orders have an amount of zero, and count as purchases. If they are replacements or samples, add this line to the input (docs/mapping.md#free-orders):",
+                "Some orders have an amount of zero, and count as purchases. If they are replacements or samples, add this line to the input (docs/orders/mapping.md#free-orders):",
                 "free_orders: skip")
         }
         if let path = latePaymentPath {
             let unit = path.hasSuffix("_gmt") ? "utc" : hasLocalNumericTimes ? "any, zone: input" : "any"
             add(
-                "Some orders were paid more than \(ShopPatterns.lateDays) days after they were placed. To count them on the day of payment, add this line to the input's fields (docs/mapping.md#late-payments):",
+                "Some orders were paid more than \(ShopPatterns.lateDays) days after they were placed. To count them on the day of payment, add this line to the input's fields (docs/orders/mapping.md#late-payments):",
                 "occurred_at: { at: \(path), unit: \(unit) }")
         }
         if let (address, path) = sharedAddress {
             add(
-                "\(hidesAddresses ? "One address" : "The address \(address.prefix(64))") has several customer ids. If the checkout creates a new id for each purchase, add this line to the input's fields (docs/mapping.md#several-ids-for-one-customer):",
+                "\(hidesAddresses ? "One address" : "The address \(address.prefix(64))") has several customer ids. If the checkout creates a new id for each purchase, add this line to the input's fields (docs/orders/mapping.md#several-ids-for-one-customer):",
                 "customer_id: { at: \(path), case: lower }")
         }
         return text

@@ -88,11 +88,11 @@ package struct ConfigurationDraft {
 
     package var text: String {
         var lines = [
-            "# rfmd's configuration. 'rfmd validate' checks it, and docs/configuration.md describes every key.",
+            "# rfmd's configuration. 'rfmd validate' checks it, and docs/reference/configuration.md describes every key.",
             schemaPath.map { "# yaml-language-server: $schema=\($0)" }
                 ?? "# 'rfmd init --schema' prints a JSON Schema of this file for editors.",
             "", "kafka:", "  bootstrap: \(YAMLText.quoted(brokers))",
-            "  # properties: { security.protocol: ssl }   # TLS and passwords: docs/tasks/secure.md",
+            "  # properties: { security.protocol: ssl }   # TLS and passwords: docs/operate/secure.md",
         ]
         if let name {
             lines += [
@@ -110,21 +110,25 @@ package struct ConfigurationDraft {
         lines += ["", "inputs:", "  - topic: \(YAMLText.quoted(topic))"] + inputLines.map { "    \($0)" }
         lines += routeLines
         lines += [
-            "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/identity.md).",
+            "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/people/identity.md).",
             #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,
             isTracker ? "identity: { link_accounts: false }   # a shared browser joins no accounts" : "identity: {}",
-            "", "# Anonymous ids are not customers until they log in or buy (docs/visitors.md).",
+            "", "# Anonymous ids are not customers until they log in or buy (docs/people/identity.md).",
             "visitors: { keep: 30d }",
-            "", "# Honours erase requests. Snapshots are then the only full copy, so back them up (docs/erasure.md).",
+            "",
+            "# Honours erase requests. Snapshots are then the only full copy, so back them up (docs/people/erasure.md).",
             "erasure: { within: 30d }",
-            "", "# Nobody gets a win-back because a source has stopped delivering their orders (docs/sources.md).",
+            "",
+            "# Nobody gets a win-back because a source has stopped delivering their orders (docs/orders/sources.md).",
             "contact:", "  wait_for_orders: true",
             "", "# The time zone determines when a calendar day starts.", "time: { zone: \(YAMLText.quoted(zone)) }",
             "",
         ]
         lines += moneyLines
         if !schema.isEmpty {
-            lines += ["", "# rfmd collects only these fields (docs/portraits.md). Contact fields hold personal data."]
+            lines += [
+                "", "# rfmd collects only these fields (docs/rules/portraits.md). Contact fields hold personal data.",
+            ]
             lines += schema.configurationLines
         }
         lines += [
@@ -166,7 +170,8 @@ package struct ConfigurationDraft {
         guard let name = webhookSetup?.kind.rawValue else { return [] }
         let source = state.map { "file: \(YAMLText.quoted("\($0.stem)-\(name).secret"))" } ?? "credential: \(name)"
         return [
-            "", "# 'rfmd receive' writes webhooks to the topic (docs/receive.md). Remove this if something else does.",
+            "",
+            "# 'rfmd receive' writes webhooks to the topic (docs/orders/webhooks.md). Remove this if something else does.",
             "receive:", "  # Webhooks wait here while Kafka is away.", "  spool: \(WebhookSetup.spool(state))",
             "  routes:", "    - path: /\(name)", "      topic: \(YAMLText.quoted(topic))",
             "      kind: \(name)", "      secrets: [{ \(source) }]",
@@ -174,7 +179,7 @@ package struct ConfigurationDraft {
     }
 
     private static let mappingSkeleton = [
-        "# Uncomment this mapping, and replace the paths with those of your records (docs/mapping.md).",
+        "# Uncomment this mapping, and replace the paths with those of your records (docs/orders/mapping.md).",
         "# format: mapped", "# events:", "#   - type: purchase", "#     fields:", "#       order_id: /order/id",
         "#       customer_id: /customer/id", "#       amount: /order/total", "#       currency: /order/currency",
         "#       occurred_at: /order/created_at",
@@ -212,14 +217,14 @@ package struct ConfigurationDraft {
             findings.append(
                 "The file declares \(names.joined(separator: ", ")). Remove any that rfmd should not collect.")
         } else if exportedNames != nil {
-            findings.append("The exports have none of the usual attributes and dimensions (docs/import.md).")
+            findings.append("The exports have none of the usual attributes and dimensions (docs/orders/import.md).")
         } else if !hasRecords && !isNative {
-            findings.append("Opt-outs are recorded only once you declare a consent (docs/portraits.md).")
+            findings.append("Opt-outs are recorded only once you declare a consent (docs/rules/portraits.md).")
         }
         if webhookSetup != nil && !receivesOptOuts {
             findings.append(
                 "This format reports no opt-outs, so import them with 'rfmd import --opt-outs FILE', or add a source "
-                    + "that reports them (docs/consent.md).")
+                    + "that reports them (docs/people/consent.md).")
         }
         return findings
     }
@@ -263,7 +268,7 @@ package struct ConfigurationDraft {
     private var formatFindings: [String] {
         let assumption =
             chosenFormat.map { "The configuration expects the '\($0)' format." }
-            ?? "The configuration expects native events (docs/inputs.md), because --format was not given."
+            ?? "The configuration expects native events (docs/orders/inputs.md), because --format was not given."
         switch detection {
         case nil: return ["No broker was contacted, because --brokers was not given. \(assumption)"]
         case .empty?:
@@ -282,7 +287,7 @@ package struct ConfigurationDraft {
         case .unknown?:
             return [
                 "No built-in format can read the records in '\(topic)'. The file has a commented-out mapping. Fill it in "
-                    + "before you start rfmd (docs/mapping.md)."
+                    + "before you start rfmd (docs/orders/mapping.md)."
             ]
         case .found(let match)?: return findings(of: match)
         }

@@ -63,7 +63,7 @@ package struct TopicSample {
             guard case .retriable = error else { throw TextFailure(text: message) }
             throw TextFailure(
                 text: "\(message)\nCheck the address. If the brokers need TLS or a password, omit --brokers, and "
-                    + "then add kafka.properties to the file (docs/tasks/secure.md).")
+                    + "then add kafka.properties to the file (docs/operate/secure.md).")
         }
         throw TextFailure(
             text: "there is no topic '\(topic)' at \(brokers)\(hint) Choose another topic with --topic, or add "

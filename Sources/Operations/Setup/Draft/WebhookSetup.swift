@@ -113,7 +113,8 @@ package struct WebhookSetup {
         let lines =
             rows.map { "  \($0)\(String(repeating: " ", count: 10 - $0.count))\(TextTable.wrapped($1, indent: 12))" }
             + ([secretRule] + libraryRules + vendorRules).map { "  - \(TextTable.wrapped($0, indent: 4))" }
-        return "\nTo receive the webhooks, behind a TLS proxy (docs/receive.md):\n" + lines.map { "\($0)\n" }.joined()
+        return "\nTo receive the webhooks, behind a TLS proxy (docs/orders/webhooks.md):\n"
+            + lines.map { "\($0)\n" }.joined()
     }
 }
 

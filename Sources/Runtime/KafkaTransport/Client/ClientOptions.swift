@@ -143,7 +143,7 @@ package struct ClientOptions: Sendable {
         guard let limit = Int(value), limit < defaultTransactionTimeout else { return nil }
         return
             "less than \(defaultTransactionTimeout): a transaction may time out while a broker restarts, and events in topics with one replica "
-            + "may then be duplicated (docs/tasks/prepare-kafka.md)"
+            + "may then be duplicated (docs/operate/kafka.md)"
     }
 
     /// Kafka's default for `transaction.max.timeout.ms`. Brokers reject a longer timeout with a fatal error.

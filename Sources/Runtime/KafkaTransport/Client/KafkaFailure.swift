@@ -37,7 +37,7 @@ extension TransportFailure {
 
     /// Returns advice to append to the error message, or an empty string.
     private static func hint(_ code: rd_kafka_resp_err_t) -> String {
-        authorizationCodes.contains(code.rawValue) ? ". See docs/tasks/secure.md for the ACLs that rfmd needs" : ""
+        authorizationCodes.contains(code.rawValue) ? ". See docs/operate/secure.md for the ACLs that rfmd needs" : ""
     }
 
     /// Classifies an error code. `operation` describes the call that failed.

@@ -78,7 +78,8 @@ struct DataFolder: Sendable {
     func damaged(_ reason: String) -> TransportFailure {
         .fatal(
             "\(logPath) is damaged (\(reason)). Stop rfmd, move the files log.db* out of that folder, and run "
-                + "'\(restoreCommand)' (docs/serve.md). Then delete the moved files, because no erasure reaches them")
+                + "'\(restoreCommand)' (docs/operate/serve.md). Then delete the moved files, because no erasure reaches them"
+        )
     }
 
     /// Nil while the disk has its reserve.

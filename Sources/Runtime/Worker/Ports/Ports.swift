@@ -7,7 +7,7 @@
 import Model
 
 /// The reason why a transport call failed. The set of cases is deliberately closed, because the worker has a defined
-/// response to each (docs/ARCHITECTURE.md).
+/// response to each (docs/development/architecture.md).
 package enum TransportFailure: Error, Equatable, Sendable {
     /// The call changed nothing and can be retried.
     case retriable(String)

@@ -1,4 +1,4 @@
-// Takes a shop's one open upload from its first byte to its deletion, and logs who has sent it (docs/uploads.md).
+// Takes a shop's one open upload from its first byte to its deletion, and logs who has sent it (docs/orders/files.md).
 import Cockpit
 import Folders
 import History

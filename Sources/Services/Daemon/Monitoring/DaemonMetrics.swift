@@ -1,6 +1,6 @@
-// The daemon's Prometheus metrics, as listed in docs/metrics.md. The names are a public interface that dashboards and
-// alerts rely on. A shard is the customer state of one partition, and the intake is the stage that maps source records
-// and repartitions them by customer.
+// The daemon's Prometheus metrics, as listed in docs/reference/metrics.md. The names are a public interface that
+// dashboards and alerts rely on. A shard is the customer state of one partition, and the intake is the stage that maps
+// source records and repartitions them by customer.
 import Codec
 import Config
 import Engine

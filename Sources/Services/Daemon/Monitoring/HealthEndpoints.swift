@@ -91,7 +91,8 @@ package final class HealthEndpoints: Sendable {
     private var diskProblems: [HealthProblem] {
         var problems: [HealthProblem] = []
         if let damage = log?.problem, !LocalLog.isDiskFull(at: stateFolder) {
-            problems.append(HealthProblem(.logDamaged, damage, remedy: "follow docs/serve.md to restore the log"))
+            problems.append(
+                HealthProblem(.logDamaged, damage, remedy: "follow docs/operate/serve.md to restore the log"))
         }
         if let free = Folder.freeBytes(at: stateFolder), free < 1 << 30 {
             let text = "only \(free >> 20) MiB is free on the disk of \(stateFolder)"

@@ -121,7 +121,7 @@ struct Subscriber {
         case "trial.skipped": return nil
         case "customer.merged":
             views[id] = views[id]?.filter { !$0.key.hasPrefix("ladder") }
-            // Rules that remove a grace period do not withdraw its downgrades (docs/events.md).
+            // Rules that remove a grace period do not withdraw its downgrades (docs/events/subscribe.md).
             for ladder in ladders[event["rules_version", default: ""]] ?? [] where ladder.grace == 0 {
                 views[id]?["downgrade \(ladder.name)"] = nil
             }
