@@ -51,6 +51,8 @@ final class PulledOrderStore {
         let database = try Database(store: path, isPrivate: true)
         try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -8192")
         try database.prepareSchema(schema, version: 1, purpose: "digests of the fetched orders")
+        // Every poll looks for these few rows.
+        try database.execute("CREATE INDEX IF NOT EXISTS overridden ON orders (id) WHERE seen = -1")
         return database
     }
 
