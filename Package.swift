@@ -137,7 +137,7 @@ let package = Package(
             "Insight/Cockpit",
             [
                 "CSodium", "Model", "Rules", "Engine", "Codec", "Assets", "Disk", "Threads", "HTTPServer", "Intake",
-                "Worker", "Analysis", "History", "Reporting", "MonthlyReporting",
+                "Worker", "Analysis", "History", "Reporting", "MonthlyReporting", "TextIO",
             ], assets: ["openapi.json"]),
 
         // Config: reads the configuration file, and compiles it.

@@ -4,8 +4,13 @@ import TestSupport
 import Testing
 
 @Suite struct InstallTests {
+    /// Runs make with a rendered manual of one page.
     private func make(_ arguments: String...) throws -> Command {
-        try Command.run("make", ["-C", Repository.root.path, "--no-print-directory"] + arguments)
+        let manual = try TemporaryFolder()
+        defer { withExtendedLifetime(manual) {} }
+        _ = try manual.write("", to: "index.html")
+        let options = ["-C", Repository.root.path, "--no-print-directory", "MANUAL=\(manual.url.path)"]
+        return try Command.run("make", options + arguments)
     }
 
     /// Returns the paths of the files under a folder, with their permissions.
@@ -43,7 +48,7 @@ import Testing
                 "opt/rfmd/lib/systemd/system/rfmd-report.timer": 0o644,
                 "opt/rfmd/lib/systemd/system/rfmd.service.d/credentials.conf": 0o644,
                 "opt/rfmd/share/rfmd/rfmd.rules.yml": 0o644, "opt/rfmd/share/rfmd/rfmd.json": 0o644,
-                "opt/rfmd/share/rfmd/rfmd.schema.json": 0o644,
+                "opt/rfmd/share/rfmd/rfmd.schema.json": 0o644, "opt/rfmd/share/rfmd/manual/index.html": 0o644,
                 "opt/rfmd/lib/sysusers.d/rfmd.conf": 0o644, "opt/rfmd/share/man/man8/rfmd.8": 0o644,
                 "opt/rfmd/share/bash-completion/completions/rfmd": 0o644,
                 "opt/rfmd/share/zsh/site-functions/_rfmd": 0o644,
