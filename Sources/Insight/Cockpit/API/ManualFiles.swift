@@ -69,7 +69,7 @@ struct ManualFiles: Sendable {
         guard fstat(fileno(file), &status) == 0 else { return nil }
         let size = Int(status.st_size)
         var bytes = [UInt8](repeating: 0, count: size)
-        let count = Int(fread(&bytes, 1, size, file))
+        let count = Int(fread(&bytes, 1, numericCast(size), file))
         return count == size ? bytes : nil
     }
 }
