@@ -128,9 +128,10 @@ import Testing
         }
     }
 
-    /// Every key that a mapping may contain must appear in docs/orders/mapping.md.
+    /// Every key that a mapping may contain must appear in docs/orders/mapping.md or in its details page.
     @Test func everyMappingKeyIsDocumented() throws {
-        let text = try Repository.text("docs/orders/mapping.md")
+        let details = try Repository.text("docs/development/details/mapping.md")
+        let text = try Repository.text("docs/orders/mapping.md") + details
         let reader = try Repository.text("Sources/Config/Settings/Loader/MappingReader.swift")
         let keys = Set(
             reader.matches(

@@ -1,4 +1,4 @@
-// Checks that the field paths in docs/orders/inputs.md and the default rules in docs/rules/language.md match the code.
+// Checks that the documented input fields and the default rules in docs/rules/language.md match the code.
 import Codec
 import Foundation
 import Rules
@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test func everyPathOfEveryFormatIsDocumented() throws {
-        let text = try Repository.text("docs/orders/inputs.md")
+        let text = try Repository.text("docs/development/details/inputs.md")
         for (heading, mapping) in InputsDocumentationTests.formats {
             var rows = ["| the kind | \(try InputsDocumentationTests.formattedPointers(mapping.kindSource)) |"]
             for field in Field.allCases where mapping.fields[field] != nil {
