@@ -203,6 +203,7 @@ extension BrokerTests {
             #expect(try events(on: cluster).count == 1, "the new rule must warn about one customer")
             try awaitTimedWarning(reader) { consumer.output }
             try reader.run("kafka-console-producer.sh", showing: consumer)
+            try reader.run("rfmd validate")
             #expect(reader.steps.isEmpty, "the tutorial has a step that this test does not run")
 
             try cockpit.pressControlC()
