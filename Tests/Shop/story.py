@@ -112,7 +112,7 @@ def go_live(site: Installation, shop: Shop, audit: Audit, size: int, is_brief: b
             time.sleep(2)
     audit()
 
-    site.follow("Add playbooks")
+    site.follow("Add campaigns")
     scenes.play(scenes.first_mails, site, shop)
     trade.clicks(shop, size // 2)
     audit()
