@@ -30,14 +30,15 @@ import Testing
         }
     }
 
-    /// The events must equal the examples in docs/events/subscribe.md. Another test validates those examples against
-    /// the schemas.
+    /// The events must equal the examples in docs/development/details/subscribe.md. Another test validates those
+    /// examples against the schemas.
     @Test func anEpisodeProducesTheDocumentedEvents() throws {
         let raised = decide([], [Self.departures(41)], at: TestShop.now)
         var usual = Self.departures(14)
         usual.alert.since = 20_508
         let resolved = decide(raised.open, [usual], at: TestShop.now + 11 * TestShop.day / 2)
-        let page = try String(contentsOf: Repository.root.appending(path: "docs/events/subscribe.md"), encoding: .utf8)
+        let file = Repository.root.appending(path: "docs/development/details/subscribe.md")
+        let page = try String(contentsOf: file, encoding: .utf8)
         let examples = page.components(separatedBy: "```json\n").dropFirst()
             .map { $0.components(separatedBy: "```")[0].filter { !$0.isWhitespace } }
             .filter { $0.contains("rfm.alert.") }

@@ -23,7 +23,7 @@ import Testing
     }
 
     /// Computes the size from a snapshot, without sharing any code with the engine. The formula is in
-    /// docs/reference/limits.md, and the snapshot format is in docs/development/formats/snapshot.md.
+    /// docs/development/details/limits.md, and the snapshot format is in docs/development/formats/snapshot.md.
     private static func sizeFromSnapshot(_ engine: Engine) throws -> Int { try sizes(engine).values.reduce(0, +) }
 
     /// Returns the size of each customer, by id.
@@ -172,9 +172,9 @@ import Testing
         #expect(more.apply(to: engine) == .accepted)
     }
 
-    /// Checks the formula and the examples in docs/reference/limits.md, and the memory figures in both READMEs.
+    /// Checks the formula and examples in docs/development/details/limits.md, and the memory figures in both READMEs.
     @Test func sizeFormulaMatchesTheDocumentation() throws {
-        let text = try Repository.text("docs/reference/limits.md")
+        let text = try Repository.text("docs/development/details/limits.md")
         for part in [
             "\(StateSize.customer) bytes for each customer", "\(StateSize.slot) bytes for each entry slot",
             "more than \(StateSize.shortID) bytes",

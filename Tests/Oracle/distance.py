@@ -1,4 +1,4 @@
-"""How far a customer is from the rungs above and below his own: docs/events/subscribe.md."""
+"""How far a customer is from the rungs above and below his own: docs/development/details/subscribe.md."""
 from fractions import Fraction
 
 LARGEST = 2 ** 63 - 1

@@ -155,7 +155,7 @@ def own_words(place: Place) -> None:
     begun = re.findall(r"`([a-z.]+\.)\$\{", sources) + ["ladder.", "rung.", "warning.", "field.", "action.", "tag."]
     unused = [key for key in english if f"'{key}'" not in sources and not any(key.startswith(part) for part in begun)]
     expect(not unused, f"nobody says {unused}")
-    documented = (server.PAGE.parents[1] / "docs" / "events.md").read_text().partition("| reason | meaning |")[2]
+    documented = (server.PAGE.parents[1] / "docs/events/subscribe.md").read_text().partition("| reason | meaning |")[2]
     reasons = set(re.findall(r"^\| `(\w+)` \|", documented.partition("\n#")[0], re.MULTILINE))
     told = {key.removeprefix("reject.") for key in english if key.startswith("reject.")}
     expect(reasons and told == reasons, f"rejected records have other reasons: {told ^ reasons}")

@@ -217,8 +217,7 @@ import Testing
 
     /// A field must be explained in a table. Appearing in an example is not enough.
     @Test func theDocumentationExplainsEveryField() throws {
-        let text = String(
-            decoding: try Data(contentsOf: EventSchemaTests.docs.appendingPathComponent("events.md")), as: UTF8.self)
+        let text = try EventSchemaTests.page("reference/events.md")
         let tables = text.components(separatedBy: "\n").filter { $0.hasPrefix("| `") }.joined()
         var names: Set<String> = []
         func collect(_ value: Any) {
@@ -237,8 +236,7 @@ import Testing
     }
 
     @Test(arguments: RejectionReason.allCases) func theDocumentationNamesEveryReason(reason: RejectionReason) throws {
-        let text = String(
-            decoding: try Data(contentsOf: EventSchemaTests.docs.appendingPathComponent("events.md")), as: UTF8.self)
+        let text = try EventSchemaTests.page("events/subscribe.md")
         #expect(text.contains("\n| `\(reason.name)` | "))
     }
 
@@ -359,9 +357,13 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
     }
 
-    /// Returns the JSON code blocks in docs/events/subscribe.md, each joined into one line.
+    private static func page(_ path: String) throws -> String {
+        String(decoding: try Data(contentsOf: docs.appendingPathComponent(path)), as: UTF8.self)
+    }
+
+    /// Returns the JSON code blocks in docs/development/details/subscribe.md, each joined into one line.
     private static func examples() throws -> [String] {
-        let text = String(decoding: try Data(contentsOf: docs.appendingPathComponent("events.md")), as: UTF8.self)
+        let text = try page("development/details/subscribe.md")
         return text.components(separatedBy: "```json\n").dropFirst().compactMap {
             $0.components(separatedBy: "\n```").first?.replacingOccurrences(of: "\n", with: "")
         }

@@ -1,4 +1,4 @@
-// Checks that docs/reference/limits.md lists every limit with its value.
+// Checks that docs/development/details/limits.md lists every limit with its value.
 import Model
 import TestSupport
 import Testing
@@ -115,14 +115,15 @@ import Testing
         let names = source.matches(of: /static let (\w+)/).map { String($0.1) }
         #expect(limits.map(\.name) == names, "this test must list every limit, in declaration order")
         var documented: [String: Int64] = [:]
-        for line in try Repository.text("docs/reference/limits.md").split(separator: "\n") where line.hasPrefix("| `") {
+        let page = "docs/development/details/limits.md"
+        for line in try Repository.text(page).split(separator: "\n") where line.hasPrefix("| `") {
             let cells = line.split(separator: "|").map { $0.trimmingPrefix(" ") }
             guard let name = cells[0].prefixMatch(of: /`(\w+)` $/)?.1 else { continue }
             documented[String(name)] = LimitsDocumentationTests.value(of: cells[1])
         }
         for (name, value) in documented where name.hasSuffix("Kilobytes") { documented[name] = value >> 10 }
-        for (name, value) in limits { #expect(documented[name] == value, "docs/reference/limits.md: \(name)") }
-        #expect(documented.count == limits.count, "docs/reference/limits.md lists unknown limits")
+        for (name, value) in limits { #expect(documented[name] == value, "\(page): \(name)") }
+        #expect(documented.count == limits.count, "\(page) lists unknown limits")
     }
 
     /// Checks that the code uses each limit, because a limit that is only declared and documented has no effect.
