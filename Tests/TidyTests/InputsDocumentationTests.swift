@@ -1,4 +1,4 @@
-// Checks that the documented input fields and the default rules in docs/rules/language.md match the code.
+// Checks that the documented input fields and the default rules match the code.
 import Codec
 import Foundation
 import Rules
@@ -85,7 +85,7 @@ import Testing
 
     @Test func thePresetIsDocumented() throws {
         let section = try InputsDocumentationTests.section(
-            "## Ladders, warnings and the preset", of: try Repository.text("docs/rules/language.md"))
+            "## The default preset", of: try Repository.text("docs/development/details/language.md"))
         func cell(_ rule: String?) -> String { rule.map { " `\($0.replacing("||", with: "\\|\\|"))`" } ?? "" }
         var rows: [String] = []
         for rung in Presets.fourTierLadders.flatMap(\.rungs) {
