@@ -30,6 +30,11 @@ async function search(event) {
 
 const button = (attributes, ...words) => h('button', { type: 'button', class: 'quiet', ...attributes }, words);
 
+function manualLink() {
+  const attributes = { class: 'nav-item', href: zh() ? 'manual/zh/' : 'manual/', target: '_blank', title: t('manual') };
+  return h('a', attributes, icon('info'), h('span', {}, t('manual')));
+}
+
 function settings() {
   const otherLanguage = zh() ? 'en' : 'zh-CN',
     isDark = root.dataset.theme === 'dark';
@@ -73,12 +78,12 @@ function build() {
     h('input', { id: 'search', name: 'q', type: 'search', autocomplete: 'off', spellcheck: 'false' }),
     h('kbd', { 'aria-hidden': 'true' }, '/'),
   );
-  const allViews = h('nav', { 'aria-label': t('nav') }, views.map(item));
+  const allViews = h('nav', { 'aria-label': t('nav') }, views.map(item), manualLink());
   const otherViews = h(
     'details',
     { class: 'more' },
     h('summary', { class: 'nav-item' }, icon('more'), t('nav.more')),
-    h('div', { class: 'sheet' }, views.slice(TABS).map(item), settings()),
+    h('div', { class: 'sheet' }, views.slice(TABS).map(item), manualLink(), settings()),
   );
   app.replaceChildren(
     h('a', { class: 'skip', href: '#main', onclick: skip }, t('skip')),

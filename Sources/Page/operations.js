@@ -1,6 +1,6 @@
 // Is it well, and if not, what do I do?
 import { ask, href, isDemo, isFiles, knownUntil, rfmd, service, session } from './api.js';
-import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName, fact, plainTable, sum, orDash, warnedTag } from './ui.js';
+import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName, fact, plainTable, sum, orDash, warnedTag, withManualLinks } from './ui.js';
 import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
 import { fold } from './uplift.js';
@@ -117,8 +117,8 @@ const advice = ([name, why, text, words]) =>
       'div',
       {},
       h('b', {}, t(`trouble.${name}`, words)),
-      why && h('p', {}, why),
-      h('p', {}, t(`do.${name}`)),
+      why && h('p', {}, withManualLinks(why)),
+      h('p', {}, withManualLinks(t(`do.${name}`))),
       text && command(text),
     ),
   );
@@ -182,7 +182,7 @@ const rejected = x =>
     { title: t('rejected'), note: t(isDemo() ? 'rejected.demo' : 'rejected.note') },
     table(
       [
-        { head: t('reason'), class: 'wide m-a', cell: r => [h('b', {}, t(`reject.${r.reason}`)), small(t(`mend.${r.reason}`)), commands(r)] },
+        { head: t('reason'), class: 'wide m-a', cell: r => [h('b', {}, t(`reject.${r.reason}`)), small(withManualLinks(t(`mend.${r.reason}`))), commands(r)] },
         { head: t('last.day'), num: true, class: 'm-b', cell: r => num(r.last_24h) },
         { head: t('last.time'), class: 'hide-s', cell: r => orDash(r.last, at => moment(at, x.as_of)) },
       ],
@@ -209,7 +209,7 @@ const remedies = ({ name, state, counts, is_full }) => {
 const deliveryFact = (key, value) => h('div', {}, h('dt', { class: 'small' }, t(`delivery.${key}`)), h('dd', {}, value));
 
 /** @type {(text: string, line: ?string) => HTMLElement} What to do, with its command if there is one. */
-const remedy = (text, line) => h('div', {}, small(text), line && command(line));
+const remedy = (text, line) => h('div', {}, small(withManualLinks(text)), line && command(line));
 
 function destination(d) {
   const count = (key, value = num(d.counts[key])) => deliveryFact(key, value),
@@ -224,7 +224,7 @@ function destination(d) {
       h('span', { class: 'tag' }, d.kind),
       h('span', { class: d.state === 'ok' ? 'tag' : 'tag warned' }, t(`delivery.${d.state}`)),
     ),
-    d.reason && h('p', {}, h('code', {}, d.reason)),
+    d.reason && h('p', {}, h('code', {}, withManualLinks(d.reason))),
     h(
       'dl',
       {},

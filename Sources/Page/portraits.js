@@ -21,6 +21,7 @@ import {
   footnote,
   plainTable,
   sum,
+  withManualLinks,
 } from './ui.js';
 import { arrowKeys, explain, folded, scrolling, barList } from './charts.js';
 import { groupingName, groupName, hourName, weekdayName } from './labels.js';
@@ -233,7 +234,7 @@ function byTimeCard({ by_time: cells, days }, links) {
 function missingParts(response) {
   if (['attributes', 'dimensions', 'tags'].every(kind => response[kind].length)) return null;
   return [
-    t('portraits.more.how'),
+    h('p', {}, withManualLinks(t('portraits.more.how'))),
     isDeclared() ? null : h('pre', { lang: 'en', tabindex: 0 }, EXAMPLE),
   ];
 }

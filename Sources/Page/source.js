@@ -1,6 +1,6 @@
 // Says what is known about imported orders: up to which day they reach, and how the files were read.
 import { session, href, isFiles, mayUpload } from './api.js';
-import { h, t, icon, card, table, day, dated, totalMoney, plainTable, caution, paragraph } from './ui.js';
+import { h, t, icon, card, table, day, dated, totalMoney, plainTable, caution, paragraph, withManualLinks } from './ui.js';
 
 /** @type {(kind?: string) => ?HTMLElement} The way to the upload, for those who may use it. */
 export const uploadLink = kind =>
@@ -58,7 +58,11 @@ export function totalCard({ total, doubts, rivals }, choose) {
   return card(
     { title: t('reading.total', { total: totalMoney(total) }), kind: 'reading' },
     h('p', {}, t('reading.total.note')),
-    doubts.map(({ kind, column }) => caution(t(`doubt.${kind}`, { name: column }))),
+    doubts.map(({ kind, column }) => {
+      const text = t(`doubt.${kind}`, { name: column });
+      // The other doubts may quote a column of the user's file.
+      return caution(kind === 'names' ? h('span', {}, withManualLinks(text)) : text);
+    }),
     rivals.length ? plainTable(t('reading.rival'), columns, rivals) : null,
   );
 }

@@ -1,6 +1,6 @@
 // What stands in a view's place when there are no figures, or none yet.
 import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
-import { h, t, small, icon, dated, expander } from './ui.js';
+import { h, t, small, icon, dated, expander, withManualLinks } from './ui.js';
 import { addressAdvice } from './refusals.js';
 import { uploadLink } from './source.js';
 
@@ -35,7 +35,7 @@ export function empty() {
     return notice('', 'file', t('empty.files'), h('a', { class: 'text', href: href('operations') }, t('report')));
   const importing = commands(rfmd('import orders.csv --send --fit')),
     connecting = [
-      h('p', {}, t('empty.connect')),
+      h('p', {}, withManualLinks(t('empty.connect'))),
       commands(EVENT),
       session.commands?.input && commands(`${rfmd(`topic append ${session.commands.input}`)} < events.ndjson`),
     ];
@@ -111,7 +111,7 @@ export function refused(error, again) {
           ? t('recovering.of', { a: restored, n: all })
           : t('recovering.some', { n: restored }),
       h('progress', { max: all || null, value: all ? restored : null, 'aria-label': t('recovering.title') }),
-      error.problem.detail && small(error.problem.detail),
+      error.problem.detail && small(withManualLinks(error.problem.detail)),
     );
   const retry = h('button', { type: 'button', class: 'primary', onclick: again }, t('retry')),
     first = error.problem?.moves_since;

@@ -55,6 +55,12 @@ export const rich = (key, values) =>
   words(key, values)
     .split(/(\{\w+\})/)
     .map(part => (/^\{\w+\}$/.test(part) ? shown(values[part.slice(1, -1)]) : part));
+// Turns each path of a manual's page into a link. It is for rfmd's own texts, and never for a user's.
+export const withManualLinks = text =>
+  text.split(/(?<![\w/])(docs\/[\w/-]+\.md(?:#[\w-]+)?)/).map((part, index) => {
+    const page = part.replace('docs', 'manual').replace('README', 'index').replace('.md', '.html');
+    return index % 2 ? h('a', { class: 'manual', href: page, target: '_blank' }, part) : part;
+  });
 
 // Names of the configuration go by its labels, those of the preset by our words, others nearly as they are.
 const known = (kind, name) =>

@@ -26,6 +26,7 @@ import see_destinations
 import see_figures
 import see_frame
 import see_lists
+import see_manual
 import see_meanings
 import see_periods
 import see_portraits
@@ -88,7 +89,7 @@ def all_looks(isOwn: bool) -> Looks:  # pylint: disable=invalid-name
         for device, theme in zip(WIDTHS, (themes[0], themes[1], themes[0])):
             found[f"see_all-{language}-{theme}-{device}"] = functools.partial(all_views, language, theme, device)
     modules = (see_backtest, see_frame, see_lists, see_figures, see_rules, see_risks, see_periods, see_sources)
-    modules += (see_calm, see_meanings, see_silence, see_uploads, see_words)
+    modules += (see_calm, see_manual, see_meanings, see_silence, see_uploads, see_words)
     for module in (*modules, see_calls, see_campaigns, see_destinations, see_portraits, see_segments, see_serve):
         for name, item in vars(module).items():
             if name.startswith(("see_", "own_", "demo_")):
