@@ -30,6 +30,8 @@ RUN make build
 COPY debian debian
 COPY systemd systemd
 COPY docs docs
+COPY Manual Manual
+COPY mkdocs.yml ./
 RUN make deb BINARY=.build/release/rfmd
 
 FROM ${DEBIAN_IMAGE}

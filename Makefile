@@ -9,7 +9,8 @@ PACKAGES := librdkafka-dev libsimdjson-dev libyaml-dev libxxhash-dev libzstd-dev
 PACKAGES += binutils g++ libncurses6 libsqlite3-0 libxml2 zlib1g
 # Debian 13 has split these off: Swift's default linker, and older names of time zones.
 PACKAGES += $(if $(shell grep -x VERSION_CODENAME=trixie /etc/os-release),binutils-gold tzdata-legacy)
-DEB_PACKAGES := build-essential debhelper
+MANUAL_PACKAGES := mkdocs python3-pymdownx
+DEB_PACKAGES := build-essential debhelper $(MANUAL_PACKAGES)
 DEB_TEST_PACKAGES := debootstrap lintian systemd-container openssl python3
 PROMTOOL := .build/promtool/promtool
 POSTGRES := .build/postgresql
@@ -53,16 +54,18 @@ PREFIX ?= /usr/local
 SYSCONFDIR ?= /etc
 BINARY ?= .build/release/rfmd
 
-.PHONY: run dev build profile check test test-all test-release long build-tests page screenshots browser shop simulate chaos soak fuzz sanitize packages deps packages-test packages-lint install uninstall deb deb-test image-test format lint
+.PHONY: run dev build manual reference profile check test test-all test-release long build-tests page screenshots browser shop simulate chaos soak fuzz sanitize packages deps packages-test packages-lint install uninstall deb deb-test image-test format lint
 
-# Runs the demo, or explores FILE, and passes OPTIONS on.
+# Runs the demo, or explores FILE, and passes OPTIONS on. Both also work if the manual cannot be rendered.
 ifeq ($(origin FILE),command line)
 # The shell gets the name through the environment, so that it may contain spaces and quotes.
 export FILE
 run: dev
+	-@$(MAKE) --no-print-directory manual
 	$(DEVELOPMENT)/rfmd explore $(OPTIONS) -- "$${FILE/#\~\//$$HOME/}"
 else
 run: dev
+	-@$(MAKE) --no-print-directory manual
 	$(DEVELOPMENT)/rfmd demo $(OPTIONS)
 endif
 
@@ -71,6 +74,21 @@ dev: packages
 
 build: deps
 	$(RELEASE) --product rfmd
+
+# Renders the manual into the folder $(1). MkDocs' --quiet would also keep warnings from failing the build.
+render-manual = set -o pipefail; /usr/bin/python3 -B -m mkdocs build --site-dir "$(1)" 2>&1 | sed '/^INFO/d; /^ *- .*\.md$$/d'
+
+# Renders the manual if a page has changed. The cockpit of every build in this checkout serves it at /manual/.
+RENDERED := .build/manual/.rendered
+manual:
+	@$(call packages,$(MANUAL_PACKAGES))
+	@if [ ! -e $(RENDERED) ] || [ -n "$$(find docs Manual mkdocs.yml -newer $(RENDERED))" ]; then \
+	    echo "rendering .build/manual/index.html"; $(call render-manual,.build/manual) && touch $(RENDERED); fi
+
+# Regenerates the generated pages of docs/reference. If BINARY is given, it runs that file instead of building.
+reference: $(if $(filter file,$(origin BINARY)),dev)
+	@$(call packages,python3)
+	python3 -B Manual/reference.py $(if $(filter file,$(origin BINARY)),$(DEVELOPMENT)/rfmd,$(BINARY))
 
 # Records a new PROFILE. Run it after you change or rename code on the hot path. It needs KAFKA_HOME.
 # The instrumented build has no LTO, because the linker would instrument the code a second time.
@@ -103,7 +121,7 @@ test: packages-test
 	env -u KAFKA_HOME -u RFMD_TEST_DATA RFMD_BINARY=$(DEVELOPMENT)/rfmd RFMD_TEST_QUICK=1 \
 	    python3 -B Tests/run.py $(DEVELOPMENT) --parts code oracle simulator serve
 else
-test: packages-test $(if $(filter Page%,$(ONLY)),browser)
+test: packages-test $(if $(filter Page%,$(ONLY)),browser) $(if $(filter PageManual,$(ONLY)),manual)
 	@export RFMD_TESTS="$(call targets,$(ONLY))"; $(call debug-build,--build-tests)
 	RFMD_BINARY=$(DEVELOPMENT)/rfmd python3 -B Tests/run.py $(DEVELOPMENT) --only $(ONLY)
 endif
@@ -142,7 +160,7 @@ build-tests: packages-test
 	@export RFMD_TESTS=all; $(call optimised-build,--build-tests)
 
 test-all: $(if $(filter code,$(call parts,$(ALL_PARTS))),lint) \
-    $(if $(filter browser Page%,$(call parts,$(ALL_PARTS)) $(ONLY)),browser) build-tests
+    $(if $(filter browser Page%,$(call parts,$(ALL_PARTS)) $(ONLY)),browser manual) build-tests
 	RFMD_BINARY=$(OPTIMISED)/rfmd $(call run-parts,$(ALL_PARTS))
 
 # Runs the tests against the release binary, including the limits on instructions and allocations per event.
@@ -286,9 +304,18 @@ if [ -n "$$missing" ]; then \
     $$as_root apt-get update -q && $$as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $$missing; fi
 endef
 
-# Builds nothing, so that root does not compile: run `make build` first. It keeps an existing configuration.
+# Compiles nothing, because it runs as root: run `make build` first. It keeps an existing configuration.
+# It renders the manual in its final place, so that root leaves no files in .build. If MANUAL is given, it copies that folder.
+INSTALLED_MANUAL = $(DESTDIR)$(PREFIX)/share/rfmd/manual
 install:
 	@test -x $(BINARY) || { echo "there is no $(BINARY): run 'make build' first" >&2; exit 1; }
+ifeq ($(origin MANUAL),command line)
+	rm -rf "$(INSTALLED_MANUAL)"
+	umask 022; mkdir -p "$(INSTALLED_MANUAL)" && cp -R --no-preserve=mode "$(MANUAL)"/* "$(INSTALLED_MANUAL)"
+else
+	@$(call packages,$(MANUAL_PACKAGES))
+	umask 022; $(call render-manual,$(INSTALLED_MANUAL))
+endif
 	install -D -m 755 $(BINARY) $(DESTDIR)$(PREFIX)/bin/rfmd
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system $(DESTDIR)$(PREFIX)/share/man/man8 \
 	    $(DESTDIR)$(PREFIX)/share/bash-completion/completions $(DESTDIR)$(PREFIX)/share/zsh/site-functions \
@@ -321,6 +348,7 @@ uninstall:
 	    $(DESTDIR)$(PREFIX)/share/fish/vendor_completions.d/rfmd.fish \
 	    $(DESTDIR)$(PREFIX)/share/rfmd/rfmd.rules.yml $(DESTDIR)$(PREFIX)/share/rfmd/rfmd.json \
 	    $(DESTDIR)$(PREFIX)/share/rfmd/rfmd.schema.json
+	rm -rf "$(INSTALLED_MANUAL)"
 	rmdir --ignore-fail-on-non-empty $(DESTDIR)$(PREFIX)/lib/systemd/system/rfmd.service.d $(DESTDIR)$(PREFIX)/share/rfmd 2>/dev/null || true
 
 # Builds the Debian package in this folder. If BINARY is given, it packs that file instead of building.

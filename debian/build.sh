@@ -16,9 +16,9 @@ fi
 work=.build/deb
 rm -rf "$work"
 mkdir -p "$work/rfmd"
-cp -a Config Makefile debian docs systemd "$work/rfmd"
+cp -a Config Makefile Manual debian docs mkdocs.yml systemd "$work/rfmd"
 # Docker on Windows makes every file executable, and debhelper would then run these lists instead of reading them.
-chmod a-x "$work"/rfmd/debian/rfmd.{docs,examples}
+chmod a-x "$work"/rfmd/debian/rfmd.{docs,examples,links}
 if [ -e .git ]; then
     built="$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d.%H%M%S)"
     commit="$(git describe --always --exclude='*' --dirty=.changed)"

@@ -7,7 +7,7 @@ property() { systemctl show --property="$1" --value rfmd; }
 waits() { isnew rfmd "$1" && [ -n "$(property StatusText)" ]; }
 # Prints the first code block in the manual's page on security that contains a text.
 manual() { awk -v text="$1" '/^ *```/ { if (inside && index(block, text)) { printf "%s", block; exit } inside = !inside; block = ""; next }
-    { sub(/^   /, ""); block = block $0 "\n" }' /usr/share/doc/rfmd/operate/secure.md; }
+    { sub(/^    /, ""); block = block $0 "\n" }' /usr/share/doc/rfmd/operate/secure.md; }
 answers() { curl --silent --fail --output /dev/null --unix-socket /run/rfmd-cockpit/socket "http://localhost$1"; }
 counts() { [ "$(rfmd query --count 2>&1)" = "$1" ]; }
 fits() { systemctl start rfmd-fit.service && logged rfmd-fit "Published the fit"; }
@@ -41,7 +41,10 @@ man -w rfmd
 ls /usr/share/bash-completion/completions/rfmd /usr/share/zsh/vendor-completions/_rfmd /usr/share/fish/vendor_completions.d/rfmd.fish /usr/share/doc/rfmd/copyright /usr/share/doc/rfmd/README.md \
     /usr/share/doc/rfmd/README.md /usr/share/doc/rfmd/operate/monitor.md /usr/share/doc/rfmd/concepts/glossary.md \
     /usr/share/doc/rfmd/images/overview.png /usr/share/doc/rfmd/examples/orders.py \
-    /usr/share/rfmd/rfmd.rules.yml /usr/share/rfmd/rfmd.json /usr/share/rfmd/rfmd.schema.json
+    /usr/share/rfmd/rfmd.rules.yml /usr/share/rfmd/rfmd.json /usr/share/rfmd/rfmd.schema.json \
+    /usr/share/rfmd/manual/index.html /usr/share/rfmd/manual/zh/index.html /usr/share/rfmd/manual/search-index.js
+# Alert rules of earlier releases link to this path.
+grep -q RfmdDown /usr/share/doc/rfmd/tasks/monitor.md
 rfmd validate > /dev/null
 ok
 

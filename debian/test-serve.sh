@@ -62,6 +62,11 @@ within finds "spend_total == 12.50" 1
 rfmd explain --config "$config" ann > /dev/null
 ok
 
+now="the cockpit serves the manual from within the unit's sandbox"
+link="$(rfmd cockpit link --config "$config" | grep -o 'http://[^ ]*/enter')"
+curl --silent --fail --output /dev/null "${link%/enter}/manual/start/shop.html"
+ok
+
 now="root imports an export from a private folder, and reloads"
 printf 'order_id,customer_id,date,total\no2,bob,2020-03-01,30.00\n' > /root/orders.csv
 rfmd import /root/orders.csv --send --fit --config "$config" > /dev/null

@@ -40,6 +40,9 @@ def test_demo() -> None:
     podman("run", "-d", "--name", NAME, *PUBLISHING, *documented("docker run --rm", "rfmd demo"))
     container.await_health()
     container.sign_in(container.log())
+    for path in "/manual/", "/manual/zh/", "/manual/search-index.js":
+        response = request(container.COCKPIT, path)
+        assert response[0] == 200, (path, response)
     container.stop()
 
 
