@@ -119,6 +119,7 @@ def browser_jobs() -> list[Job]:
         job("PageDayBook", "Page/day_book.py"),
         job("PageManaged", "Page/managed.py"),
         job("PageExplored", "Page/explored.py", binary),
+        job("PageManual", "Page/manual.py", binary),
         Job("PageTemplates", "browser", Kind.SHOP, ["node", f"{ROOT}/Tests/Page/templates.mjs", binary]),
     ]
 
