@@ -75,9 +75,9 @@ def own_campaigns_say_what_pays(place: Place) -> None:
         expect_text(visit, f"{card('win_back')} .audience", 'the warning "Overdue"', "Total spend is at least ¥100")
         expect_text(visit, card("newsletter"), "Who: Recipients chosen in the other system")
         expect_text(visit, card("Autumn gift"), "Who: The selection was not recorded")
-        expect("assumes a margin" not in visit.text(), "the assumptions are in the open")
+        expect("assumes a gross margin" not in visit.text(), "the assumptions are in the open")
         visit.page.locator(".stack > .about > summary").click()
-        expect_text(visit, ".stack > .about", "assumes a margin of 40%", "conversion of 95%")
+        expect_text(visit, ".stack > .about", "assumes a gross margin of 40%", "conversion of 95%")
         expect_text(visit, card("birthday"), "Broken", "Check the destination")
         expect_text(visit, card("newsletter"), "not an effect", "Change in conversion", "+5 points", "410")
         expect(not re.search("ROI|profit|Uplift", visit.text(card("newsletter"))), "a comparison claims an effect")
@@ -206,9 +206,10 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         page.keyboard.press("Enter")
         page.wait_for_selector("dialog .problem:has-text('already has this name')")
         form.get_by_text("Costs and measuring").click()
-        expect(form.get_by_label("Margin").get_attribute("placeholder") == "40", "the default margin is not shown")
+        expect(form.get_by_label("Gross margin").get_attribute("placeholder") == "40", "the default is not shown")
         sound(visit, "campaigns-form")
-        for label, text in {"Name": MARKUP, "Margin": "12.5", "per recipient": "0,005", "per order": "¥1,000"}.items():
+        typed = {"Name": MARKUP, "Gross margin": "12.5", "per recipient": "0,005", "per order": "¥1,000"}
+        for label, text in typed.items():
             form.get_by_label(label).fill(text)
         with page.expect_request("**/v1/campaigns?*") as request, page.expect_download() as first:
             page.keyboard.press("Enter")
