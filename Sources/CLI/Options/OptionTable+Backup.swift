@@ -4,7 +4,7 @@ extension OptionTable {
     static let backup = CommandSpec(
         "backup", "save the whole state to one file, while rfmd keeps running", group: .operations,
         details: """
-            The file holds the customers, aliases, erasures, refusals, caps, fits, the cockpit's data and the \
+            The file holds the customers, aliases, erasures, opt-outs, caps, fits, the cockpit's data and the \
             sender's waiting messages. Only its owner can read it. '-' is standard output. Without FILE, the \
             command writes into backup.folder, and deletes the backups there that have expired.
 
@@ -72,7 +72,7 @@ extension OptionTable {
             beginning without emitting events. It then emits one event for each rung, warning, tag or pending downgrade \
             that differs from the last one published.
 
-            Erasures, refusals, contact caps and explicit merges are kept. If backup.folder is set, a backup is \
+            Erasures, opt-outs, frequency caps and explicit merges are kept. If backup.folder is set, a backup is \
             saved first, and the command stops if that fails.
             """,
         options: [

@@ -44,14 +44,14 @@ extension OptionTable {
         Option(
             "customers", "FILE",
             help:
-                "a customer export; its rows become profiles, and its customer ids replace the email addresses in the orders"
+                "a customer export; its rows supply attributes, and its customer ids replace the email addresses in the orders"
         ),
         Option("opt-outs", "FILE", help: "a list of email addresses that have all opted out; may be repeated"),
         Option(
             "column", "NAME=COLUMN",
             help: "the column to read a declared attribute or dimension from, or 'none'; may be repeated"),
-        Option("grants", "VALUES", help: "comma-separated values that grant a consent, each as VALUE or COLUMN=VALUE"),
-        Option("refusals", "VALUES", help: "like --grants, for values that refuse a consent"),
+        Option("grants", "VALUES", help: "comma-separated values that mean an opt-in, each as VALUE or COLUMN=VALUE"),
+        Option("refusals", "VALUES", help: "like --grants, for values that mean an opt-out"),
         Option("undecided", "VALUES", help: "like --grants, for values that say nothing about a consent"),
         Option("sales", "VALUES", help: "comma-separated order statuses that count as sales; all others are excluded"),
         Option(

@@ -5,9 +5,9 @@ extension OptionTable {
     static let optionalYes = Option("yes", help: "do not ask for confirmation at a terminal")
 
     static let resume = CommandSpec(
-        "resume", "let paused playbook actions continue", group: .operations,
+        "resume", "let the paused actions of campaigns continue", group: .operations,
         details: """
-            rfmd pauses all actions if a recount or a rebuild cannot recover who refused to be contacted, or who was \
+            rfmd pauses all actions if a recount or a rebuild cannot recover who has opted out, or who was \
             contacted recently. Send or import your opt-outs again, and then confirm that with this command.
 
             With contact.wait_for_orders, actions also wait while a source of orders has gone quiet. If the shop is only \

@@ -2,7 +2,7 @@
 
 extension OptionTable {
     static let campaigns = CommandSpec(
-        "campaigns", "show what playbooks and campaigns earned, or measure an external campaign",
+        "campaigns", "show what campaigns earned, or measure an external campaign",
         group: .customers,
         details: """
             Without a subcommand, it shows the results from the running cockpit. With NAME, it shows that campaign, \
@@ -14,7 +14,7 @@ extension OptionTable {
             measure LIST FILE...: measure the campaign from order exports or event files, without a cockpit.
 
             LIST is a CSV, TSV or Excel file with a column of customer ids, and optionally the columns 'group' and \
-            'sent'. Without a control group, the result is only a before-and-after comparison. 'measure' reads its \
+            'sent'. Without a holdout, the result is only a before-and-after comparison. 'measure' reads its \
             files the same way as 'rfmd explore', and accepts the same file options.
             """,
         options: [
@@ -25,13 +25,13 @@ extension OptionTable {
                 help: "the column with the send time, or a date or RFC 3339 time for rows that have none"),
             Option("recipient", "COLUMN", help: "the column of LIST that identifies the customer"),
             Option("group", "COLUMN", help: "the column of LIST with each recipient's group or variant, or 'none'"),
-            Option("control", "NAME", defaultText: "'control' or 'holdout'", help: "the name of the control group"),
+            Option("control", "NAME", defaultText: "'control' or 'holdout'", help: "the group that is the holdout"),
             Option(
                 "for", "DAYS", defaultText: "campaigns.for, or 30d",
                 help: "count orders placed within this period after sending"),
             Option(
                 "margin", "SHARE", defaultText: "campaigns.margin, or 100%",
-                help: "the share of revenue that is profit, such as 40%"),
+                help: "the gross margin as a share of revenue, such as 40%"),
             Option("cost", "AMOUNT", help: "the cost per recipient, such as 0.02"),
             Option(
                 "cost-per-order", "AMOUNT", help: "the cost per order placed by a recipient, such as a coupon's value"),

@@ -357,7 +357,7 @@ package enum OptionTable {
             details: """
                 Prints each ladder as YAML that you can paste into the configuration. It also shows how well the \
                 ladder separated customers by their revenue after the cutoff date (--cut), and how stable it was from \
-                month to month. It reads the same sources as 'rfmd backtest', and changes nothing.
+                month to month. It reads the same data as 'rfmd backtest', and changes nothing.
                 """,
             options: backtestOptions, operands: "[FILE...|-]", operandCount: 0...10_000),
         campaigns,

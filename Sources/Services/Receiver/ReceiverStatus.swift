@@ -101,11 +101,15 @@ final class ReceiverStatus: Sendable {
         let state = state.withLock { $0 }
         metrics.add(
             "rfmd_receive_requests_total", .counter, "Requests, by outcome.", samples(state.counts, by: "route"))
-        metrics.add("rfmd_receive_refused_total", .counter, "Refused requests.", samples(state.refusals, by: "topic"))
         metrics.add(
-            "rfmd_receive_last_refused_timestamp_seconds", .gauge, "The latest refusal.", seconds(state.refusedAt))
+            "rfmd_receive_refused_total", .counter, "Requests to a topic's routes that did not get 200.",
+            samples(state.refusals, by: "topic"))
         metrics.add(
-            "rfmd_receive_last_stored_timestamp_seconds", .gauge, "The latest stored webhook.", seconds(state.storedAt))
+            "rfmd_receive_last_refused_timestamp_seconds", .gauge, "When a request last failed.",
+            seconds(state.refusedAt))
+        metrics.add(
+            "rfmd_receive_last_stored_timestamp_seconds", .gauge, "When a webhook was last stored.",
+            seconds(state.storedAt))
         metrics.add("rfmd_receive_ready", .gauge, "1 while webhooks can be stored.", problem == nil ? 1 : 0)
         watch.problems(now: TrustedClock.systemClocks().real).add(to: &metrics)
         if let spool = state.spool {
@@ -122,11 +126,15 @@ final class ReceiverStatus: Sendable {
             }
             metrics.add("rfmd_receive_spool_records", .gauge, "Records that wait for Kafka.", records(rejected: false))
             metrics.add(
-                "rfmd_receive_spool_rejected_records", .gauge, "Records that were set aside.", records(rejected: true))
+                "rfmd_receive_spool_rejected_records", .gauge,
+                "Records that were set aside because Kafka will not accept them.", records(rejected: true))
             metrics.add(
-                "rfmd_receive_spool_oldest_timestamp_seconds", .gauge, "The oldest waiting record.", seconds(oldest))
+                "rfmd_receive_spool_oldest_timestamp_seconds", .gauge, "When the oldest waiting record arrived.",
+                seconds(oldest))
             metrics.add("rfmd_receive_spool_bytes", .gauge, "The size of the spool.", Double(spool.bytes))
-            metrics.add("rfmd_receive_spool_limit_bytes", .gauge, "The most that it may hold.", Double(spool.maxBytes))
+            metrics.add(
+                "rfmd_receive_spool_limit_bytes", .gauge, "The spool's size limit (receive.spool.bytes).",
+                Double(spool.maxBytes))
         }
         ProcessMetrics.now().add(to: &metrics)
         return metrics.text

@@ -77,7 +77,7 @@ struct DeliveryEndpoints {
             ["done", "skipped", "discarded", "expired", "withdrawn"], count)
         add(
             "rfmd_deliver_inbox_skipped_total", .counter,
-            "Actions that were skipped because their inbox had had enough.",
+            "Actions that were skipped because a shared inbox or account had reached its limit.",
             by: "reason", ["again", "cap"]
         ) { $0.counts == nil ? nil : $1 == "again" ? $0.inboxSkips.again : $0.inboxSkips.cap }
         add("rfmd_deliver_responses_total", .counter, "Requests, by outcome.", by: "verdict", Verdict.metricNames) {
@@ -87,13 +87,13 @@ struct DeliveryEndpoints {
             "rfmd_deliver_paused", .gauge, "1 while the destination is paused for this reason.", by: "reason",
             ["throttled", "failing", "misconfigured", "gone"]
         ) { $0.state == $1 ? 1 : 0 }
-        add("rfmd_deliver_stalled", .gauge, "1 while Kafka, the queue or the contact lookup is unavailable.") {
+        add("rfmd_deliver_stalled", .gauge, "1 while the topics, the queue or contacts are unavailable.") {
             $0.state == "stalled" ? 1 : 0
         }
         add("rfmd_deliver_oldest_waiting_seconds", .gauge, "Age of the oldest waiting message, or 0.") {
             $0.counts == nil ? nil : $0.oldestSeconds ?? 0
         }
-        add("rfmd_deliver_lag_records", .gauge, "Offsets in Kafka that have not been read yet.") { $0.lag }
+        add("rfmd_deliver_lag_records", .gauge, "Records that have not been read yet.") { $0.lag }
         metrics.add(
             "rfmd_deliver_queue_fill_ratio", .gauge, "Stored messages as a share of the queue's limit.",
             statuses.compactMap { status in
@@ -101,17 +101,17 @@ struct DeliveryEndpoints {
                     (labels: [("destination", status.name)], value: Double(status.fill) / Double(status.queueLimit))
                 }
             })
-        add("rfmd_deliver_lost_total", .counter, "Offsets that Kafka deleted before they were read.") {
+        add("rfmd_deliver_lost_total", .counter, "Records that expired before they were read.") {
             $0.counts?.lost
         }
-        add("rfmd_deliver_last_loss_timestamp_seconds", .gauge, "When lost offsets were last detected.") {
+        add("rfmd_deliver_last_loss_timestamp_seconds", .gauge, "When lost records were last detected.") {
             $0.lostAt.map { $0 / 1_000 }
         }
         metrics.add(
             "rfmd_deliver_orphaned_messages", .gauge, "Messages that wait for a destination that is not configured.",
             orphans.map { (labels: [("destination", $0.destination)], value: Double($0.count)) })
         metrics.add(
-            "rfmd_deliver_orphaned_expiry_timestamp_seconds", .gauge, "When the first action among them expires.",
+            "rfmd_deliver_orphaned_expiry_timestamp_seconds", .gauge, "When the first orphaned action expires.",
             orphans.compactMap { orphan in
                 orphan.expiry.map {
                     (labels: [("destination", orphan.destination)], value: Double($0.lowerBound / 1_000))

@@ -61,7 +61,7 @@ final class DestinationLog: Sendable {
         case .resumed: logger.notice(.destinationResumed, "a destination has resumed", [destination])
         case .refused(let count, let reason):
             logger.log(
-                .warning, .deliveryRefused, "the receiver refused messages",
+                .warning, .deliveryRefused, "the destination refused messages",
                 [destination, ("messages", String(count)), ("reason", reason)], id: "refused \(name)")
         case .inDoubt(let count, let reason):
             logger.log(

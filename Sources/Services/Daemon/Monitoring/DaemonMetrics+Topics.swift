@@ -129,12 +129,12 @@ extension DaemonMetrics {
         }
         var errors = Series("sink", "reason")
         for kind in TransportFailure.kinds { errors.add(totals.failures[kind] ?? 0, to: DaemonMetrics.sink, kind) }
-        metrics.add("rfmd_emitted_events_total", .counter, "Events that were sent.", emitted.samples)
+        metrics.add("rfmd_emitted_events_total", .counter, "Events that were emitted.", emitted.samples)
         metrics.add("rfmd_tier_changes_total", .counter, "Tier changes that were emitted.", changes.samples)
-        metrics.add("rfmd_churn_warnings_total", .counter, "Warnings that were raised and sent.", warnings.samples)
+        metrics.add("rfmd_churn_warnings_total", .counter, "Raised warnings that were emitted.", warnings.samples)
         metrics.add("rfmd_emission_errors_total", .counter, "Failed worker transactions.", errors.samples)
         metrics.add(
-            "rfmd_dlq_records_total", .counter, "Dead letters that were sent, including the intake's.",
+            "rfmd_dlq_records_total", .counter, "Dead letters that were written, including the intake's.",
             byReason { totals.sent.deadLetters[$0] ?? 0 })
         addPlaybooks(totals.sent, to: &metrics)
     }
@@ -161,8 +161,8 @@ extension DaemonMetrics {
             }
         }
         metrics.add(
-            "rfmd_playbook_entries_total", .counter, "Times that a customer entered a playbook.", entries.samples)
-        metrics.add("rfmd_playbook_skips_total", .counter, "Playbook triggers that were skipped.", skips.samples)
+            "rfmd_playbook_entries_total", .counter, "Times that a customer entered a campaign.", entries.samples)
+        metrics.add("rfmd_playbook_skips_total", .counter, "Triggers that led to no entry.", skips.samples)
         metrics.add("rfmd_actions_due_total", .counter, "Actions that were emitted.", due.samples)
         metrics.add("rfmd_actions_withdrawn_total", .counter, "Actions that were withdrawn.", withdrawn.samples)
     }

@@ -116,8 +116,8 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_records_rejected_total", .counter, "Records that shards rejected, by reason.", byReason { counts[$0] }
         )
-        metrics.add("rfmd_events_total", .counter, "Events that were sent.", Double(totals.events))
-        metrics.add("rfmd_dead_letters_total", .counter, "Dead letters that were sent.", Double(totals.deadLetters))
+        metrics.add("rfmd_events_total", .counter, "Events that were emitted.", Double(totals.events))
+        metrics.add("rfmd_dead_letters_total", .counter, "Dead letters that shards wrote.", Double(totals.deadLetters))
         metrics.add(
             "rfmd_deadlines_fired_total", .counter, "Customer re-evaluations triggered by a timer.",
             Double(totals.deadlines))
@@ -126,14 +126,14 @@ struct DaemonMetrics {
             "rfmd_commit_duration_seconds", "Time from sealing a batch until its commit is confirmed.",
             totals.commits)
         metrics.add(
-            "rfmd_event_lateness_seconds", "Delay between an event's time and the Kafka timestamp of its record.",
+            "rfmd_event_lateness_seconds", "Delay between an event's time and the storing of its record.",
             totals.lateness)
         metrics.add(
             "rfmd_event_processing_duration_seconds",
             "Time from processing a batch's first record until its commit is confirmed.", totals.processing)
         metrics.add(
             "rfmd_emission_latency_seconds",
-            "Time from the Kafka timestamp of a batch's oldest record until its events are committed.",
+            "Time from storing a batch's oldest record until its events are committed.",
             totals.emissions)
     }
 
@@ -199,7 +199,7 @@ struct DaemonMetrics {
         }
         add(
             "rfmd_orders_known_until_timestamp_seconds",
-            "Time at which the files end; absent unless the shop lives on files.", to: &metrics
+            "Time at which the order files end; absent unless orders come only from files.", to: &metrics
         ) { $0.ordersKnownUntil.map { Double($0) / 1_000 } }
     }
 

@@ -26,10 +26,12 @@ extension SourcesReport {
         addTimes("rfmd_source_last_delivery_timestamp_seconds", "When a source last delivered an order or a click.") {
             $0.latest
         }
-        addTimes("rfmd_source_gap_start_timestamp_seconds", "When a source's latest outage that has ended began.") {
+        addTimes("rfmd_source_gap_start_timestamp_seconds", "When a source's latest completed outage began.") {
             $0.gap?.lowerBound
         }
-        addTimes("rfmd_source_gap_end_timestamp_seconds", "When that outage ended.") { $0.gap?.upperBound }
+        addTimes("rfmd_source_gap_end_timestamp_seconds", "When a source's latest completed outage ended.") {
+            $0.gap?.upperBound
+        }
         metrics.add(
             "rfmd_source_quiet", .gauge, "1 if a source has been silent for longer than its rhythm allows.",
             flows.map { (labels($0), $0.problem == .quiet ? 1 : 0) })
