@@ -1,5 +1,5 @@
 // Measures the built-in `adaptive` rules on public data sets, and prints the results quoted in
-// docs/reference/presets.md.
+// docs/development/details/presets.md.
 // These rules use a churn model and statistics that are fitted to each shop. They are compared with the default rules,
 // whose thresholds are fixed.
 import Foundation

@@ -1,4 +1,4 @@
-// The stable codes of all log messages. docs/reference/log-codes.md describes them.
+// The stable codes of all log messages. Describe a new one in Manual/subjects/log_codes.toml.
 
 /// Identifies a log message independently of its wording. Alerts match on the raw values, so never change or reuse one.
 package enum LogCode: String, Sendable, CaseIterable {
