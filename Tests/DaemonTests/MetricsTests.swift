@@ -252,19 +252,28 @@ import Testing
     }
     #endif
 
-    @Test func manualDocumentsEveryMetricAndAlert() throws {
+    /// The reference is generated from the source text, which does not show the labels that a metric really has.
+    @Test func theReferenceHasEveryExposedMetricWithItsLabels() throws {
+        let orphan = OrphanedMessages(destination: "b", count: 1, actions: 1, expiry: 1...1)
+        let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
+        let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true, orphans: [orphan])
+        let texts: [String] = [Self.text(isServed: true), Self.cockpitText, sender.metrics, try receiverText()]
+        let (suffix, label) = (#/_(bucket|sum|count)$/#, #/(\w+)="/#)
+        var exposed: Set<String> = []
+        for line in texts.joined().components(separatedBy: "\n") where line.hasPrefix("rfmd_") {
+            let name = String(line.prefix { $0 != "{" && $0 != " " })
+            let family: String = name.replacing(suffix, with: "")
+            let labels: [String] = line.matches(of: label).map { String($0.1) }
+            let list: String = labels.filter { $0 != "le" }.joined(separator: ",")
+            exposed.insert(list.isEmpty ? "`\(family)`" : "`\(family){\(list)}`")
+        }
+        #expect(exposed.count > 80)
         let page = try Repository.text("docs/reference/metrics.md")
-        for name in names(Self.text(isServed: true) + (try receiverText())) where name.hasPrefix("rfmd_") {
-            let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
-            #expect(
-                page.contains("`\(family)`") || page.contains("`\(family){"), "docs/reference/metrics.md: \(family)")
-        }
-        let manual = try Repository.text("docs/cockpit/views.md")
-        for name in names(Self.cockpitText) where name.hasPrefix("rfmd_") {
-            let family = name.replacing(#/_(bucket|sum|count)$/#, with: "")
-            #expect(
-                manual.contains("`\(family)`") || manual.contains("`\(family){"), "docs/cockpit/views.md: \(family)")
-        }
+        let missing: [String] = exposed.sorted().filter { !page.containsBytes(of: $0) }
+        #expect(missing.isEmpty, "correct Manual/subjects/metrics.toml, and run `make reference`")
+    }
+
+    @Test func manualDocumentsEveryAlert() throws {
         let alerts = try Repository.text("docs/alerts/rfmd.rules.yml").matches(of: #/alert: (\w+)/#).map {
             String($0.1)
         }
@@ -273,7 +282,7 @@ import Testing
         let runbook = try Repository.text("docs/operate/monitor.md")
         for alert in alerts {
             #expect(runbook.contains("| <a id=\"\(alert)\"></a>`\(alert)` |"), "monitor.md has no row for \(alert)")
-            #expect(rules.contains("tasks/monitor.md#\(alert)\""))
+            #expect(rules.contains("operate/monitor.md#\(alert)\""))
         }
     }
 }

@@ -72,12 +72,15 @@ import Testing
         }
     }
 
-    #if SLOW_TESTS
     /// When the loader finds an unknown key, its error lists every key that it looked up in that section.
     @Test func everySectionHasTheSameKeysAsTheLoader() throws {
         let sections = positions.filter { $0.node["properties"] != nil }
         #expect(sections.count > 50)
         for section in sections {
+            #if !SLOW_TESTS
+            // The deeper sections are those of the mapping language, which repeat for each field.
+            if section.path.components(separatedBy: ".").count > 3 { continue }
+            #endif
             let properties = try #require(section.node["properties"] as? [String: Object])
             let found = try problems(section.document(example(section.node).merging(["zzz": 1]) { $1 }))
             let known = names(after: "valid keys: ", in: found.filter { $0.key.hasSuffix("zzz") }.map(\.message))
@@ -87,6 +90,7 @@ import Testing
         }
     }
 
+    #if SLOW_TESTS
     @Test func everyEnumHasTheSameChoicesAsTheLoader() throws {
         let enums = positions.filter { $0.node["enum"] != nil }
         #expect(enums.count > 20)

@@ -1,4 +1,4 @@
-// Checks the documentation against the program: rule features, examples, configuration keys, test names and links.
+// Checks the documentation against the program: rule features, examples, test names and links.
 import Foundation
 import Rules
 import Settings
@@ -49,80 +49,6 @@ import Testing
         }
     }
 
-    /// Returns the keys that the loader accepts in one section. The list is taken from the loader's unknown-key error.
-    private func knownKeys(_ section: String, _ text: String) throws -> [String] {
-        var message: String?
-        do throws(SettingsProblems) {
-            _ = try Configuration.load(text: text, file: "test", origin: .operatorFile)
-        } catch {
-            message = error.problems.map(\.description).first { $0.contains("there is no such key") }
-        }
-        let keyList = try #require(message?.split(separator: "valid keys: ").last, "\(section)")
-        return Set(keyList.split(separator: "\n")[0].split(separator: ", ").map { String($0) }).sorted()
-    }
-
-    @Test func everyConfigurationKeyIsDocumented() throws {
-        var rows: [(key: String, text: String)] = []
-        for line in try Repository.text("docs/reference/configuration.md").split(separator: "\n") {
-            if let key = line.prefixMatch(of: /\| `([a-z_.\[\]]+)` \|/)?.1 { rows.append((String(key), String(line))) }
-        }
-        let minimal = "kafka: { bootstrap: \"localhost:9092\" }\ninputs: [ { topic: t } ]\n"
-        for key in try knownKeys("root", minimal + "zzz: 1\n") {
-            #expect(
-                rows.contains { $0.key == key || $0.key.hasPrefix("\(key).") || $0.key.hasPrefix("\(key)[") }, "\(key)")
-        }
-        let sections = [
-            ("kafka.", "kafka: { bootstrap: b, zzz: 1 }\ninputs: [ { topic: t } ]\n"),
-            ("schema_registry.", minimal + "schema_registry: { url: \"http://r\", zzz: 1 }\n"),
-            ("inputs[].", "kafka: { bootstrap: b }\ninputs: [ { topic: t, zzz: 1 } ]\n"),
-            ("http.", minimal + "http: { zzz: 1 }\n"), ("cockpit.", minimal + "cockpit: { zzz: 1 }\n"),
-            ("deliver.", minimal + "deliver: { zzz: 1 }\n"),
-            ("destinations[].", minimal + "destinations: [ { name: a, kind: slack, url: u, zzz: 1 } ]\n"),
-            ("receive.", minimal + "receive: { zzz: 1 }\n"),
-            ("time.", minimal + "time: { zzz: 1 }\n"),
-            ("money.", minimal + "money: { zzz: 1 }\n"),
-            ("activity.", minimal + "activity: { zzz: 1 }\n"), ("outputs.", minimal + "outputs: { zzz: 1 }\n"),
-            ("snapshots.", minimal + "snapshots: { zzz: 1 }\n"), ("limits.", minimal + "limits: { zzz: 1 }\n"),
-            ("scores.", minimal + "scores: { zzz: 1 }\n"), ("fit.", minimal + "fit: { zzz: 1 }\n"),
-            ("playbooks[].", minimal + "playbooks: [ { zzz: 1 } ]\n"),
-            ("contact.", minimal + "contact: { zzz: 1 }\n"), ("campaigns.", minimal + "campaigns: { zzz: 1 }\n"),
-            ("identity.", minimal + "identity: { zzz: 1 }\n"), ("erasure.", minimal + "erasure: { zzz: 1 }\n"),
-            ("visitors.", minimal + "visitors: { zzz: 1 }\n"), ("backup.", minimal + "backup: { zzz: 1 }\n"),
-        ]
-        var documented = 0
-        for (section, text) in sections {
-            for key in try knownKeys(section, text) {
-                #expect(rows.contains { $0.key == section + key }, "\(section)\(key)")
-                documented += 1
-            }
-        }
-        #expect(documented == rows.filter { $0.key.contains(".") }.count, "an unknown key is documented")
-        for kind in ["woocommerce", "postgres"] {
-            for key in try knownKeys("pull[]", minimal + "pull: [ { kind: \(kind), zzz: 1 } ]\n") where key != "topic" {
-                #expect(rows.contains { $0.key == key }, "pull[].\(key)")
-            }
-        }
-        let rung = "{ name: b, zzz: 1 }"
-        let nested = [
-            ("inputs[].kind", "kafka: { bootstrap: b }\ninputs: [ { topic: t, kind: { zzz: 1 } } ]\n"),
-            ("inputs[].fields", "kafka: { bootstrap: b }\ninputs: [ { topic: t, fields: { zzz: 1 } } ]\n"),
-            ("receive.routes", minimal + "receive: { routes: [ { zzz: 1 } ] }\n"),
-            ("scores.recency", minimal + "scores: { recency: { zzz: 1 } }\n"),
-            ("ladders[]", minimal + "ladders: [ { name: a, zzz: 1, rungs: [ { name: b } ] } ]\n"),
-            ("ladders[]", minimal + "ladders: [ { name: a, rungs: [ \(rung) ] } ]\n"),
-            ("playbooks[].trigger", minimal + "playbooks: [ { trigger: { zzz: 1 } } ]\n"),
-            ("playbooks[].arms", minimal + "playbooks: [ { arms: [ { zzz: 1 } ] } ]\n"),
-            ("playbooks[].measure", minimal + "playbooks: [ { measure: { zzz: 1 } } ]\n"),
-            ("contact.at_most", minimal + "contact: { at_most: { zzz: 1 } }\n"),
-            ("tags[]", minimal + "tags: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
-            ("warnings[]", minimal + "warnings: [ { name: a, when: \"idle > 1d\", zzz: 1 } ]\n"),
-        ]
-        for (key, text) in nested {
-            let row = try #require(rows.first { $0.key == key }, "\(key)").text
-            for name in try knownKeys(key, text) { #expect(row.contains("`\(name)`"), "\(key): \(name)") }
-        }
-    }
-
     /// Returns the names of the test functions, or only of those that `make test` runs.
     private func testNames(onlyQuick: Bool = false) throws -> Set<String> {
         var tests: Set<String> = []
@@ -144,7 +70,7 @@ import Testing
     @Test func everyGuaranteeHasATestInCI() throws {
         let commands = try Repository.text(".ci/run").replacing(/#.*/, with: "")
         let inCI = try testNames(onlyQuick: true).union(commands.matches(of: /\w+/).map { String($0.output) })
-        let rows = try Repository.text("docs/concepts/guarantees.md").split(separator: "\n").filter {
+        let rows = try Repository.text("docs/development/details/guarantees.md").split(separator: "\n").filter {
             $0.hasSuffix("` |")
         }
         #expect(rows.count > 10)
@@ -156,10 +82,10 @@ import Testing
     /// Checks that each guarantee names the tests that verify it, and that those tests exist.
     @Test func everyGuaranteeNamesExistingTests() throws {
         let tests = try testNames()
-        let text = try Repository.text("docs/concepts/guarantees.md")
+        let text = try Repository.text("docs/development/details/guarantees.md")
         let named = text.matches(of: /`([a-z][A-Za-z]{12,})`/).map { String($0.1) }.filter { $0 != "read_committed" }
         #expect(named.count > 25)
-        for name in named { #expect(tests.contains(name), "docs/concepts/guarantees.md: there is no test '\(name)'") }
+        for name in named { #expect(tests.contains(name), "guarantees.md: there is no test '\(name)'") }
         for line in text.split(separator: "\n") where line.prefixMatch(of: /\| \d/) != nil {
             #expect(line.contains(/`[a-z][A-Za-z]{12,}`/), "this guarantee names no test: \(line)")
         }
