@@ -123,7 +123,7 @@ package struct CampaignsSection {
                 "This campaign started on \(start). Each customer’s orders are counted for \(window) after they enter it.",
                 "活动从 \(start)开始，统计每位客户进入后 \(window)内的订单。"),
             result.comparison == .holdout
-                ? words.pick("Profit assumes a margin of \(margin).", "利润按 \(margin) 的毛利率计算。")
+                ? words.pick("Profit assumes a gross margin of \(margin).", "利润按 \(margin) 的毛利率计算。")
                 : words.pick(
                     "There was no holdout, so these customers might have ordered anyway.", "没有对照组，这些客户可能本来就会下单。"),
             campaign.economics.spendLimit.map { words.money(Double($0)) }.map {

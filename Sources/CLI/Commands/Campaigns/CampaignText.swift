@@ -131,7 +131,7 @@ package struct CampaignText {
         }
         let days = campaign["window_days"].map { $0 == "1" ? "1 day" : "\($0) days" } ?? "-"
         facts.append(
-            "Orders are counted for \(days) after entry. Amounts are in \(currency), and profit assumes a margin of \(percent(campaign["margin"]) ?? "-")."
+            "Orders are counted for \(days) after entry. Amounts are in \(currency), and profit assumes a gross margin of \(percent(campaign["margin"]) ?? "-")."
         )
         if let limit = campaign["spend_limit"] {
             let hidden = ([campaign.member("baseline")].compactMap(\.self) + campaign.elements("arms")).map {

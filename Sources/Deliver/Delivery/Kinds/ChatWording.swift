@@ -37,7 +37,7 @@ struct ChatWording {
         // A region is a value from the customers' records, so it is escaped like an id.
         let region = event.stringField("region")?.chatID ?? ""
         let input =
-            event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("the shop", "商店")
+            event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("the shop", "店铺")
         // The problem's own text names paths on the server, which a chat has no use for.
         let problem = event.stringField("problem")?.replacing("_", with: " ").chatLabel ?? ""
         if event.kind == .alertResolved {
