@@ -94,6 +94,7 @@ nav:
       - zh/change.md
       - zh/glossary.md
   - For contributors:
+      - development/README.md
       - development/architecture.md
       - development/testing.md
       - development/simulation.md
