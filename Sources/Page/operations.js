@@ -224,7 +224,7 @@ function destination(d) {
       h('span', { class: 'tag' }, d.kind),
       h('span', { class: d.state === 'ok' ? 'tag' : 'tag warned' }, t(`delivery.${d.state}`)),
     ),
-    d.reason && h('p', {}, h('code', {}, withManualLinks(d.reason))),
+    d.reason && h('p', {}, h('code', {}, d.reason)),
     h(
       'dl',
       {},
