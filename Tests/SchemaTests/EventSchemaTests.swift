@@ -215,10 +215,10 @@ import Testing
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })
     }
 
-    /// A field must be explained in a table. Appearing in an example is not enough.
+    /// A field must be explained in a list. Appearing in an example is not enough.
     @Test func theDocumentationExplainsEveryField() throws {
         let text = try EventSchemaTests.page("reference/events.md")
-        let tables = text.components(separatedBy: "\n").filter { $0.hasPrefix("| `") }.joined()
+        let entries = text.components(separatedBy: "\n").filter { $0.contains("- `") }.joined()
         var names: Set<String> = []
         func collect(_ value: Any) {
             if let list = value as? [Any] { for item in list { collect(item) } }
@@ -232,7 +232,7 @@ import Testing
             collect(try JSONSerialization.jsonObject(with: Data(contentsOf: file)))
         }
         #expect(names.count > 25)
-        for name in names { #expect(tables.contains("`\(name)`"), "\(name) is not explained") }
+        for name in names { #expect(entries.contains("`\(name)`"), "\(name) is not explained") }
     }
 
     @Test(arguments: RejectionReason.allCases) func theDocumentationNamesEveryReason(reason: RejectionReason) throws {
