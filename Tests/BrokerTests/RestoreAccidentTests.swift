@@ -223,7 +223,7 @@ extension TransportTests {
             try FileManager.default.removeItem(at: fixture.folder.url)
             let plan = try rfmd("restore", backup, "--yes", "--accept-loss")
             let warnings = [
-                "edits of rules, pauses of playbooks, and one-off campaigns", "fits", "again under new ids",
+                "edits of rules, pauses of automated campaigns, and one-off campaigns", "fits", "again under new ids",
                 "will RUN: win_back, survey.", "repeat any later edits and pauses",
             ]
             for warning in warnings { #expect(plan.contains(warning), "\(plan)") }
@@ -237,7 +237,7 @@ extension TransportTests {
             try send("purchase", "known", "late", "new", day: 4, to: daemon)
             try pause("survey")
             let question = try rfmd("resume", "--yes")
-            #expect(question.contains("will RUN: win_back.\nThese playbooks stay paused: survey."), "\(question)")
+            #expect(question.contains("will RUN: win_back.\nThese campaigns stay paused: survey."), "\(question)")
             var day: Int64 = 6
             try wait(for: "the new customer's action", context: daemon.log) {
                 day += 1

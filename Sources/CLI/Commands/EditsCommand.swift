@@ -23,7 +23,7 @@ enum EditsCommand {
             if published.edits.revisions.latestEdits.isEmpty { return printOut("There are no edits.\n") }
             let advice = [
                 "To keep the edits, first move them into the file with 'rfmd edits', and run 'rfmd reload' on every machine.",
-                "Only the file's rules will apply, and its paused playbooks will run. Nothing that is sent can be taken back.",
+                "Only the file's rules will apply, and its paused campaigns will run. Nothing that is sent can be taken back.",
                 "While editing is on, a manager can undo this in the cockpit's history, unless it ends a one-off campaign.",
             ]
             printError((list + advice).map { $0 + "\n" }.joined())
@@ -43,7 +43,7 @@ enum EditsCommand {
             let advice =
                 getsActions
                 ? "Add 'events: [\(events)]' to the destination '\(name)', or it will get only actions."
-                : "The destination '\(name)' loses its last playbook, so it will get 'events: [\(events)]': remove it if it should not."
+                : "The destination '\(name)' loses its last campaign, so it will get 'events: [\(events)]': remove it if it should not."
             comments.insert(advice, at: list.count)
         }
         printOut((comments.map { "# \($0)" } + yaml).map { $0 + "\n" }.joined())
@@ -87,7 +87,7 @@ enum EditsCommand {
                 case _ where returning.contains(edit):
                     "overridden by the file that the daemon last loaded, but this file brings it back"
                 case .unusable(let problem)?: "left out: \(problem)"
-                case _ where edit.object.kind == .pause: "in force; to keep it without editing, delete the playbook"
+                case _ where edit.object.kind == .pause: "in force; to keep it without editing, delete the campaign"
                 case _ where edit.object.kind == .playbook && oneOffs.contains(edit.object.name):
                     "in force; a one-off campaign ends by itself, and stays out of the file"
                 case _ where variables[0] < variables[1]:

@@ -26,11 +26,11 @@ struct PlaybookOutlook {
         let names = running.map { playbook in
             playbook.name + (playbook.onceTime.map { " (once, at \(CivilTime.text($0)))" } ?? "")
         }
-        var lines = ["These playbooks will RUN: \(names.isEmpty ? "none" : names.joined(separator: ", "))."]
+        var lines = ["These campaigns will RUN: \(names.isEmpty ? "none" : names.joined(separator: ", "))."]
         if running.contains(where: { $0.onceTime ?? .max <= TrustedClock().now() }) {
             lines.append("A one-off campaign whose time has passed reaches only those who still wait for it.")
         }
-        if !paused.isEmpty { lines.append("These playbooks stay paused: \(paused.joined(separator: ", ")).") }
+        if !paused.isEmpty { lines.append("These campaigns stay paused: \(paused.joined(separator: ", ")).") }
         return lines
     }
 
@@ -48,8 +48,8 @@ struct PlaybookOutlook {
         if running.isEmpty { return [] }
         let remedy =
             allowsEditing
-            ? "pause that playbook in the cockpit and end the pause a minute later"
-            : "remove that playbook from the file and reload, and put it back a minute later"
+            ? "pause that campaign in the cockpit and end the pause a minute later"
+            : "remove that campaign from the file and reload, and put it back a minute later"
         return [
             "Orders that you send again can make people wait for an action that they have already received. "
                 + "If that would do harm, \(remedy), once rfmd has read those orders. This ends all of its waits and open actions."

@@ -35,7 +35,7 @@ enum ResumeCommand {
         printError(lines.map { "\($0)\n" }.joined())
         try invocation.confirm("Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
         try topic.write([published.pause.confirmation])
-        printOut("Actions are resumed. Waiting customers enter their playbooks within an hour, outside quiet hours.\n")
+        printOut("Actions are resumed. Waiting customers enter their campaigns within an hour, outside quiet hours.\n")
     }
 
     private static func confirmClock(_ settings: Settings, _ invocation: Invocation) throws {
@@ -67,6 +67,6 @@ enum ResumeCommand {
         let acceptances = watch.acceptances + pulls.map(\.acceptance)
         try client.ask(topic.write(acceptances.map { .watch(key: $0, $1) }))
         printOut("The silence is accepted. rfmd watches each of these sources again once it has delivered.\n")
-        if watch.areActionsHeld { printOut("Waiting customers enter their playbooks in about an hour.\n") }
+        if watch.areActionsHeld { printOut("Waiting customers enter their campaigns in about an hour.\n") }
     }
 }

@@ -99,10 +99,10 @@ package struct ServiceFileSurvey {
             guard defects[file.name] != nil, case .queue(let name, let deduplicates) = file.kind else { return nil }
             if deduplicates {
                 return "\(name): every request since the backup, including actions that people have already received. "
-                    + "The requests keep their ids, so a receiver that drops repeated ids ignores them."
+                    + "The requests keep their ids, so a destination that drops repeated ids ignores them."
             }
             return "\(name): only the messages that you retry. Those since the backup are held as in doubt, because "
-                + "this receiver cannot drop repeats: review them with 'rfmd deliver list \(name)'."
+                + "this destination cannot drop repeats: review them with 'rfmd deliver list \(name)'."
         }
     }
 

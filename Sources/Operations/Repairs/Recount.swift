@@ -142,7 +142,7 @@ package struct Recount {
         )
         if mayHavePlaybooks {
             reporter.result(
-                "Playbooks \(correctsSubscribers ? "keep" : "lose") their waits and open actions. Refusals, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/people/consent.md).\n"
+                "Campaigns \(correctsSubscribers ? "keep" : "lose") their waits and open actions. Opt-outs, caps and 'again' still apply, or else actions pause until 'rfmd resume' (docs/people/consent.md).\n"
             )
         }
         if !configuration.sources.isEmpty && !choices.keepsOrders {

@@ -89,7 +89,7 @@ struct RestorePlanText {
         let place = terms.describesCluster ? "in \(plan.unreadable.joined(separator: ", "))" : "any more"
         doubts.append(
             "What rfmd wrote since \(backup.timeText) cannot be read \(place). "
-                + "Your other systems lack the events that they had not yet received, and no playbook starts for that time."
+                + "Your other systems lack the events that they had not yet received, and no campaign starts for that time."
         )
         if plan.cannotRead("actions") && !configuration.settings.destinations.isEmpty {
             doubts.append("Actions that wait in the sender's queues expire, because their withdrawals may be lost.")
@@ -106,7 +106,8 @@ struct RestorePlanText {
         var lost: [String] = []
         if plan.cannotRead("versions") {
             if configuration.settings.cockpit.allowsEditing {
-                lost.append("edits of rules, pauses of playbooks, and one-off campaigns, sent or not, \(since)")
+                lost.append(
+                    "edits of rules, pauses of automated campaigns, and one-off campaigns, sent or not, \(since)")
             }
             lost.append("fits \(since), and opt-outs that no input or snapshot holds")
         }
@@ -128,7 +129,7 @@ struct RestorePlanText {
             let exception =
                 files.survey.survivingCampaigns == nil
                 ? ""
-                : " The cockpit has recorded each customer's first entry into a playbook, and those are not repeated."
+                : " The cockpit has recorded each customer's first entry into a campaign, and those are not repeated."
             repeats.append(
                 "Actions that people have received since the backup: they may get them again under new ids.\(exception)"
             )

@@ -93,7 +93,7 @@ package struct CampaignText {
         case (_, "not_delivered"):
             return "For at least one variant, almost no actions were delivered. Check 'rfmd deliver status'."
         case (_, "unknown_costs"):
-            return "The campaign's costs are unknown. Add the playbook to the cockpit's configuration file."
+            return "The campaign's costs are unknown. Add the campaign to the cockpit's configuration file."
         case ("pays", _): return "At least one variant earned more than the holdout, after costs."
         case ("costs", _): return "Every variant earned less than the holdout, after costs."
         case (nil, _):

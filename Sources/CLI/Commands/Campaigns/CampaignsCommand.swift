@@ -94,7 +94,7 @@ struct CampaignsCommand {
                 text: "there is no campaign '\(name)'. To list them, run: \(invocation.suggestedCommand(["campaigns"]))"
             )
         }
-        let none = "There are no campaigns yet. Configure a playbook, or add one with 'rfmd campaigns add NAME LIST'.\n"
+        let none = "There are no campaigns yet. Configure one, or add one with 'rfmd campaigns add NAME LIST'.\n"
         printOut(isJSON ? String(decoding: json, as: UTF8.self) + "\n" : text.isEmpty ? none : text)
     }
 

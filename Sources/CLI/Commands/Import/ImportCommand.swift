@@ -147,7 +147,7 @@ enum ImportCommand {
         if sends, let configuration {
             if suggestsAnnouncing {
                 report("Without live orders, tiers and warnings stand still at the end of the files\n")
-                report("Add --announce for later files, so that they raise warnings and start playbooks\n")
+                report("Add --announce for later files, so that they raise warnings and start campaigns\n")
             }
             return next.printAfterSending(to: configuration.settings, isFitMissing: isFitMissing)
         }

@@ -46,11 +46,11 @@ extension Destination {
 
     /// Returns why the receiver did not confirm a sample of this event type, or nil if it did. The reason has no secrets.
     package func problem(withSample verdict: Verdict, type: EventType) -> (reason: String, advice: String)? {
-        let acceptance = "that the receiver accepts events of type \(type.rawValue)"
+        let acceptance = "that the destination accepts events of type \(type.rawValue)"
         let (reason, advice): (String, String)
         switch verdict {
         case .done(let refused) where refused.isEmpty: return nil
-        case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the receiver's settings")
+        case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the destination's settings")
         case .rejected(let text) where body != nil:
             (reason, advice) = (text, "Check the body against the API's documentation")
         case .misconfigured(let text) where body != nil || !headers.isEmpty:
@@ -59,11 +59,11 @@ extension Destination {
             (reason, advice) = (text, "Check \(acceptance)")
         case .rejected(let text):
             (reason, advice) = (text, "Check the secret, the clocks of both machines, and \(acceptance)")
-        case .slowDown: (reason, advice) = ("the receiver is rate limiting requests", "Try again later")
-        case .unavailable(let text): (reason, advice) = (text, "Check that the receiver is running and reachable")
-        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the receiver")
+        case .slowDown: (reason, advice) = ("the destination is rate limiting requests", "Try again later")
+        case .unavailable(let text): (reason, advice) = (text, "Check that the destination is running and reachable")
+        case .unknown(let text): (reason, advice) = (text, "The sample may have arrived: check the destination")
         case .misconfigured(let text): (reason, advice) = (text, "Check the destination's URL and secrets")
-        case .gone(let text): (reason, advice) = (text, "The receiver has retired this URL: configure a new one")
+        case .gone(let text): (reason, advice) = (text, "The destination has retired this URL: configure a new one")
         }
         return (redacted(reason), advice)
     }

@@ -224,7 +224,7 @@ extension Importer {
                 "  Left out: \(portraits.unidentifiedRows.counted("row")) in the --customers file without the kind of customer id that the orders use\n"
         }
         if portraits.anonymousRefusals > 0 {
-            text += "  Left out: \(portraits.anonymousRefusals.counted("refusal")) in rows that name no customer\n"
+            text += "  Left out: \(portraits.anonymousRefusals.counted("opt-out")) in rows that name no customer\n"
         }
         let complete = schema.adding(portraits.found)
         if complete != schema && !environment.detectsStandardFields {

@@ -66,7 +66,7 @@ struct DestinationAddition {
             try change.saveSecrets()
             let shown = request.showsSecrets ? ":\n  \(generated)" : "."
             change.reporter.result(
-                "The receiver can check signatures with the secret in \(change.file(of: secret))\(shown)\n")
+                "The destination can check signatures with the secret in \(change.file(of: secret))\(shown)\n")
         }
         let trial = try change.tryNewSecrets(of: "destinations[\(index)]") { $0.destinationProblems() }
         guard change.caller.passesTest(name, of: kind, in: trial) else {

@@ -85,7 +85,7 @@ extension Configuration {
         let shouldWait = contact.waitsForOrders == nil && settings.inputs.allSatisfy { $0.intake != nil }
         let rules = [("at_most", "{ times: 2, in: 7d }")] + (shouldWait ? [("wait_for_orders", "true")] : [])
         let message =
-            "no rule limits how often playbooks have '\(destination.name.value)' mail a customer: add "
+            "no rule limits how often campaigns have '\(destination.name.value)' mail a customer: add "
             + "\(rules.map { "\($0): \($1)" }.joined(separator: " and ")) to the section 'contact' (docs/cockpit/campaigns.md)"
         return [
             Advice(
