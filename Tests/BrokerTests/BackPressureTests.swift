@@ -26,8 +26,8 @@ extension BrokerTests {
         /// default limit.
         private static let queuedKilobytes = 16_384
 
-        /// The memory bound. It adds up what docs/reference/limits.md allows for the client's queue, the snapshot
-        /// buffer and the two batches that exist at a time, plus the rest of the process.
+        /// The memory bound. It adds up what docs/development/details/limits.md allows for the client's queue, the
+        /// snapshot buffer and the two batches that exist at a time, plus the rest of the process.
         private static let memoryBound =
             TestMode.choose(short: 2 * queuedKilobytes, long: Limits.waitingKilobytes) << 10
             + Limits.snapshotBufferBytes + 2 * Limits.effectBytesPerBatch

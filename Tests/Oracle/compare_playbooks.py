@@ -22,7 +22,7 @@ from profiles import with_profiles
 from random_playbooks import PlaybookWorkload
 from random_portraits import CONTACT_MARK
 
-# The buckets that docs/cockpit/campaigns.md lists for the salt `win_back`.
+# The buckets that docs/development/details/campaigns.md lists for the salt `win_back`.
 VECTORS = {"holdout": {"c7": 2351, "c8": 6307, "客7": 3564}, "arm": {"c7": 2053, "c8": 7957, "客7": 756}}
 OPAQUE_FIELDS = {"trial", "phase", "rules_version"}
 SEEDS_FOR_COVERAGE = 6

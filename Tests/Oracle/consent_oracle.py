@@ -208,8 +208,8 @@ class ConsentOracle(IdentityOracle):
         self._record(survivor.id)
 
     def _statements_after_erasure(self, names: list[str]) -> dict[str, Statement]:
-        """docs/people/consent.md, "After an erasure": the latest refusal under any id stands, unless a later grant came from
-        an id that had refused before."""
+        """docs/development/details/consent.md, "After an erasure": the latest refusal under any id stands, unless
+        a later grant came from an id that had refused before."""
         said: dict[str, list[Statement]] = defaultdict(list)
         for name in names:
             for consent, statement in self.ledger.history(name).items():

@@ -94,7 +94,8 @@ class Order:
         return True
 
     def updated(self, event, updated_at, days):
-        """Returns the order after this update, or None for a duplicate (docs/orders/inputs.md, "Which update wins")."""
+        """Returns the order after this update, or None for a duplicate
+        (docs/development/details/inputs.md, "Which update wins")."""
         is_older = self.updated_at is not None and updated_at < self.updated_at
         is_comparable = self.time is not None and event.updated_at is not None and event.currency == self.currency
         after = copy(self)

@@ -1,4 +1,5 @@
-"""Holds (docs/rules/language.md): an order that does not count keeps back downgrades and warnings for a while."""
+"""Holds (docs/development/details/language.md): an order that does not count keeps back downgrades and warnings
+for a while."""
 from dataclasses import dataclass
 
 from scores import history_of

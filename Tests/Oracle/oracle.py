@@ -1,6 +1,7 @@
 """An independent, slow and obvious rfmd: events in, every customer's state and every decision out.
 
-It knows only the documents (docs/rules/language.md, docs/orders/inputs.md, docs/concepts/guarantees.md), not the program. Each decision
+It knows only the documents (docs/rules/language.md, docs/orders/inputs.md, docs/concepts/guarantees.md, and their
+pages in docs/development/details), not the program. Each decision
 recomputes every feature from the orders and clicks of the customer.
 Event clock, one input, as `rfmd replay` runs."""
 import argparse

@@ -1,4 +1,5 @@
-"""A customer's portrait (docs/rules/portraits.md). It keeps every statement and click, and derives each value from them."""
+"""A customer's portrait (docs/rules/portraits.md). It keeps every statement and click, and derives
+each value from them."""
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from datetime import date
@@ -54,7 +55,8 @@ class Portrait:
         return plain(email) if (email := self.attributes.get("email")) else self.address_in_id
 
     def _counting(self, consent):
-        """docs/people/consent.md, "A grant belongs to an address". Returns all statements, and those about this address."""
+        """docs/people/consent.md, "An opt-in belongs to an address". Returns all statements, and
+        those about this address."""
         said = self.statements[consent]
         is_bound = consent == CONSENT_BY_EMAIL and self.kinds.get("email") == "contact"
         return said, [s for s in said if not is_bound or s.address in (None, self.address())

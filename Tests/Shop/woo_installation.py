@@ -1,4 +1,5 @@
-"""The WooCommerce shop's machine. It runs the commands of docs/development/shops/woocommerce.md, and has a clock that the story sets.
+"""The WooCommerce shop's machine. It runs the commands of docs/development/shops/woocommerce.md,
+and has a clock that the story sets.
 
 An outage takes hours, and rfmd distrusts a clock that jumps while it runs. So rfmd is stopped while time passes, and
 clock.c shows it the story's time. Its configuration keeps the wall clock, as a real shop's does."""
@@ -79,7 +80,8 @@ class WooInstallation(ServedInstallation):
         self.settle()
 
     def await_actions(self, time_of_day: str, later: str, step: str) -> None:
-        """The sender holds actions for a minute if the daemon has caught up on them (docs/events/delivery.md)."""
+        """The sender holds actions for a minute if the daemon has caught up on them
+        (docs/development/details/delivery.md)."""
         self.pass_time(time_of_day, step)
         self.pass_time(later, "The sender's wait is over")
 

@@ -1,5 +1,5 @@
-// All of rfmd's limits, with their units. docs/reference/limits.md describes what happens when one is reached.
-// Intervals and timeouts between components are defined in the component that does the waiting.
+// All of rfmd's limits, with their units. docs/development/details/limits.md describes what happens when one is
+// reached. Intervals and timeouts between components are defined in the component that does the waiting.
 //
 // A shard holds the customers of one input partition. A slice is the input that a shard applies in one step, and a
 // batch is the group of slices that are committed in one Kafka transaction.

@@ -3,8 +3,8 @@
 
 package struct StateLimits: Sendable, Equatable {
     package var customers: Int
-    /// The memory budget according to the formula in docs/reference/limits.md (see StateSize). If nil, the state is
-    /// limited only by available memory.
+    /// The memory budget according to the formula in docs/development/details/limits.md (see StateSize). If nil, the
+    /// state is limited only by available memory.
     package var bytes: Int?
 
     package init(customers: Int = Limits.customersPerShard, bytes: Int? = nil) {

@@ -1,4 +1,5 @@
-// How each kind of sender proves that a webhook is its own. docs/orders/webhooks.md names the source of each scheme.
+// How each kind of sender proves that a webhook is its own. docs/development/details/webhooks.md names the source of
+// each scheme.
 import CSodium
 import Codec
 

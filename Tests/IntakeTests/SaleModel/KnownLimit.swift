@@ -1,5 +1,5 @@
 // The cases in which rfmd is known to disagree with the truth about an invented shop. Each excuses only the people of
-// the sales that meet its condition, and docs/orders/sources.md describes it.
+// the sales that meet its condition, and docs/development/details/sources.md describes it.
 
 enum KnownLimit: String, CaseIterable {
     case nothingLinksChargeAndPurchase = "a charge and a purchase that share no name both count without their order"

@@ -1,5 +1,5 @@
 // Keeps what a stranger enters in a shared browser away from the account that the browser is linked to, whether it is
-// entered before or after the link (docs/people/identity.md).
+// entered before or after the link (docs/development/details/identity.md).
 import Model
 import Rules
 

@@ -1,5 +1,5 @@
 // Adds the state of a merged id to the customer who remains after the merge, called the survivor.
-// docs/people/identity.md states which value wins.
+// docs/development/details/identity.md states which value wins.
 //
 // Most of a customer's state is a list of entries: orders, refunds, clicks, warnings and pending downgrades. Old orders
 // are "rolled up", which means that only their count, sum and date range are kept.

@@ -1,4 +1,4 @@
-// Decides which changes trigger playbooks (docs/cockpit/campaigns.md, "Triggers").
+// Decides which changes trigger playbooks (docs/development/details/campaigns.md, "Triggers").
 import Model
 import Rules
 

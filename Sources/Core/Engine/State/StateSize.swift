@@ -4,8 +4,8 @@
 import Model
 import Rules
 
-/// The size formula from docs/reference/limits.md. It ignores capacities and how the state was reached, so a restored
-/// state has the same size as the original.
+/// The size formula from docs/development/details/limits.md. It ignores capacities and how the state was reached, so a
+/// restored state has the same size as the original.
 package enum StateSize {
     /// The bytes per customer, rounded up: the row (64), the activity (24), the rolled-up orders (32) and a share of
     /// the index (10).

@@ -1,6 +1,6 @@
 // Assigns each customer to the holdout (control group) or to one of the arms (variants) of a campaign. The assignment
 // is a hash of the customer id, so it is pseudorandom and any other program can reproduce it
-// (docs/cockpit/campaigns.md).
+// (docs/development/details/campaigns.md).
 import CXXHash
 
 package enum Assignment {

@@ -1,6 +1,6 @@
-// Decides when a customer's entry into a one-off campaign may be forgotten (docs/people/consent.md). Every campaign is
-// a new playbook, so a history would otherwise grow with each one. An entry holds only a name and a time, and the rules
-// no longer describe a finished campaign. This type therefore collects what earlier rules have said.
+// Decides when a customer's entry into a one-off campaign may be forgotten (docs/development/details/consent.md). Every
+// campaign is a new playbook, so a history would otherwise grow with each one. An entry holds only a name and a time,
+// and the rules no longer describe a finished campaign. This type therefore collects what earlier rules have said.
 
 package struct EntryRetention: Equatable, Sendable {
     /// For each known playbook, how long an entry is needed apart from the cap, in ms.

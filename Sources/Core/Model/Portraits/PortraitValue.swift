@@ -1,5 +1,5 @@
 // Parses customer attribute values, such as a date of birth, and order dimension values, such as a category.
-// docs/rules/portraits.md lists the accepted forms.
+// docs/development/details/portraits.md lists the accepted forms.
 
 package enum PortraitValue {
     /// A number attribute is stored in millionths.

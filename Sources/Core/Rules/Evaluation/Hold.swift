@@ -1,5 +1,5 @@
 // Delays warnings and downgrades for a customer whose recent order does not count because it is unpaid or was refunded.
-// This delay is called a hold (docs/rules/language.md, "Hold").
+// This delay is called a hold (docs/development/details/language.md, "Hold").
 //
 // A downgrade is a move to a worse segment. A segmentation is called a ladder, and its segments are called rungs.
 import Model

@@ -1,5 +1,5 @@
 // The churn model's inputs for shops with yearly buyers. They say whether the anniversary of an order falls within the
-// horizon (docs/rules/model.md).
+// horizon (docs/development/details/model.md).
 
 extension ChurnModel {
     /// An order belongs to an anniversary if it is placed at most this many days before or after it.

@@ -1,6 +1,6 @@
 // The churn model: MBG/NBD, a standard model of repeat purchases and dropout, with a logistic regression layer on top
-// (docs/rules/model.md). It avoids libm, so that every machine computes bit-identical results. "Silence" is the time
-// since a customer's last order.
+// (docs/development/details/model.md). It avoids libm, so that every machine computes bit-identical results. "Silence"
+// is the time since a customer's last order.
 
 /// A customer's purchases, as the model sees them. Time is in calendar days.
 package struct PurchaseHistory: BitwiseCopyable, Sendable, Equatable {

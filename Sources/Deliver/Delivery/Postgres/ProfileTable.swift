@@ -1,5 +1,5 @@
-// The SQL of a `postgres` destination (docs/development/formats/queue.md). Records are copied into a temporary table, and
-// merged from there in the transaction that stores their offsets. No setting, lock or temporary table outlives its
+// The SQL of a `postgres` destination (docs/development/formats/queue.md). Records are copied into a temporary table,
+// and merged from there in the transaction that stores their offsets. No setting, lock or temporary table outlives its
 // transaction, because a connection pooler may give the session to another client after each one (decision 0082).
 import Codec
 import Model

@@ -1,5 +1,6 @@
 // Keeps the people who share a browser apart by the email addresses in a tracker's calls, and joins a guest to the
-// account with their address (docs/people/identity.md, "Orders of guests"). An account's addresses are erased with it.
+// account with their address (docs/development/details/identity.md, "Orders of guests"). An account's addresses are
+// erased with it.
 import Model
 
 extension Digest {

@@ -1,6 +1,6 @@
-// Finds the payers that are erased with a buyer if there is no `identity` to link them (docs/orders/sources.md, "The
-// buyer"). An erasure cannot be undone, so all sales of both ids must have given one and the same address, and the payer
-// must have paid for no other buyer.
+// Finds the payers that are erased with a buyer if there is no `identity` to link them
+// (docs/development/details/sources.md, "Payers and buyers"). An erasure cannot be undone, so all sales of both ids
+// must have given one and the same address, and the payer must have paid for no other buyer.
 import Model
 
 extension Digest {

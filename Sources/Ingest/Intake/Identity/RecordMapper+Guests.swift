@@ -1,6 +1,6 @@
-// Decides whose order a tracker reports from a browser in which nobody is signed in (docs/people/identity.md, "Orders
-// of guests"). If the order has an email address, that address is the customer if rfmd knows it, or if the browser is
-// somebody else's.
+// Decides whose order a tracker reports from a browser in which nobody is signed in
+// (docs/development/details/identity.md, "Orders of guests"). If the order has an email address, that address is the
+// customer if rfmd knows it, or if the browser is somebody else's.
 import Codec
 import Model
 

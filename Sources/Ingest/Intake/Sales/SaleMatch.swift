@@ -1,5 +1,5 @@
-// Decides whether the reports of two sources are one sale (docs/orders/sources.md, "What proves that two records are
-// one sale"). A shared number alone proves nothing, because other systems count from 1001 too.
+// Decides whether the reports of two sources are one sale (docs/development/details/sources.md, "What proves that two
+// records are one sale"). A shared number alone proves nothing, because other systems count from 1001 too.
 import Model
 
 /// What a report has in common with one of a better role. Of two matches, the greater is the firmer.

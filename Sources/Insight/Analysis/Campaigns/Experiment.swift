@@ -1,5 +1,6 @@
-// Statistics for a randomised experiment whose results are checked every day (docs/cockpit/campaigns.md#the-method). An
-// arm is a group of customers who get one variant of a campaign, and the holdout is the control group.
+// Statistics for a randomised experiment whose results are checked every day
+// (docs/development/details/campaigns.md#the-method). An arm is a group of customers who get one variant of a campaign,
+// and the holdout is the control group.
 import Glibc
 
 package enum Experiment {

@@ -5,8 +5,8 @@ import Codec
 import Intake
 import Model
 
-/// Keys each order by a hash of its source and id, and stores each customer id only once. docs/reference/limits.md
-/// gives its size.
+/// Keys each order by a hash of its source and id, and stores each customer id only once.
+/// docs/development/details/limits.md gives its size.
 package final class OrderOwnerIndex: OrderOwners {
     /// How long an owner is kept, in ms. It matches the order retention period (docs/development/decisions/0027).
     private static let retentionMilliseconds = Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay

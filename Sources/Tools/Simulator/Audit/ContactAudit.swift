@@ -19,8 +19,9 @@ final class ContactAudit: ContactMemory {
         world.versionsRecords.forEach(ledger.load)
     }
 
-    /// Returns true for an entry into the one-off campaign that rfmd may forget (docs/people/consent.md), given the
-    /// entries in the customer's state. The state may hold it for longer than the ledger, for example after a merge.
+    /// Returns true for an entry into the one-off campaign that rfmd may forget (docs/development/details/consent.md),
+    /// given the entries in the customer's state. The state may hold it for longer than the ledger, for example after a
+    /// merge.
     private func mayBeForgotten(_ entry: ContactHistory.Entry, among own: [ContactHistory.Entry], _ rules: Ruleset)
         -> Bool
     {
