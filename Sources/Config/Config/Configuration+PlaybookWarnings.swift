@@ -37,14 +37,14 @@ extension Configuration {
             guard source.holdout > 0 else {
                 warn(
                     "holdout",
-                    "'\(source.name)' has no control group, so rfmd cannot measure whether it is profitable: set holdout: 20%"
+                    "'\(source.name)' has no holdout, so rfmd cannot measure whether it is profitable: set holdout: 20%"
                 )
                 continue
             }
             for destination in destinationsSeeingHoldout(of: source.name) where destination.kind.reachesCustomers {
                 warn(
                     "trigger",
-                    "the destination '\(destination.name.value)' also receives the events that trigger '\(source.name)', including those for customers in the control group: leave these events out of its 'events', or make sure that no campaign there reacts to them"
+                    "the destination '\(destination.name.value)' also receives the events that trigger '\(source.name)', including those for customers in the holdout: leave these events out of its 'events', or make sure that no campaign there reacts to them"
                 )
             }
         }

@@ -1,4 +1,4 @@
-// The Prometheus metrics of the cockpit (rfmd's web UI and query server), listed in docs/reference/metrics.md. The
+// The Prometheus metrics of the cockpit (rfmd's web UI and query server), as in docs/reference/metrics.md. The
 // names are a public interface that alerts rely on. Most values come from the followers, the threads that keep a
 // read-only copy of the daemon's state.
 import Hosting

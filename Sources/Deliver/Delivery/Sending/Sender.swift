@@ -480,7 +480,7 @@ final class Sender {
             }
         case .slowDown:
             try queue.set(.notBefore, to: Int64(pace.notBefore))
-            sendAgainSoon("the receiver asked to slow down")
+            sendAgainSoon("the destination asked to slow down")
         case .misconfigured(let reason):
             sendAgainSoon(reason)
         case .gone(let reason):
