@@ -52,12 +52,19 @@ function searchTerms(query) {
   return query.split(/\s+/).flatMap(term => (needsDividing(term) ? words(term).map(x => x.segment) : term));
 }
 
+// The offsets at which an excerpt may start or end: at a space, or beside a Chinese character or punctuation mark.
+const boundaries = text =>
+  [0, ...[...text.matchAll(/[\s\u3000-\u9fff\uff00-\uffef]/g)].map(match => match.index), text.length];
+
 function excerpt(text, terms) {
   const term = [terms.join(' '), ...terms].find(each => occurrences(text, each)) || '',
     start = text.toLowerCase().indexOf(term),
     end = start + term.length,
-    before = start > 60 ? `…${text.slice(start - 60, start)}` : text.slice(0, start),
-    after = text.length > end + 140 ? `${text.slice(end, end + 140)}…` : text.slice(end);
+    cuts = boundaries(text),
+    from = cuts.filter(cut => cut <= start - 60).pop() ?? 0,
+    to = cuts.find(cut => cut >= end + 140) ?? text.length,
+    before = (from > 0 ? '…' : '') + text.slice(from, start).trimStart(),
+    after = text.slice(end, to) + (to < text.length ? '…' : '');
   return element('p', {}, before, element('mark', {}, text.slice(start, end)), after);
 }
 
