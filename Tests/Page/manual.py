@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""manual.py BINARY [PICTURES]: checks the rendered manual's links, and reads and searches it through `rfmd demo`."""
+"""manual.py BINARY [PICTURES]: checks the rendered manual's links, and reads and searches it in a real cockpit."""
 import pathlib
 import re
 import shutil
@@ -60,13 +60,13 @@ def check(place: Place) -> None:
 
 def main() -> None:
     subprocess.run([sys.executable, "-B", ROOT / "Manual/check_links.py"], check=True)
-    command = [sys.argv[1], "demo", "--stay"]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as demo:
-        watchdog = threading.Timer(600, demo.kill)
+    command = [sys.argv[1], "explore", ROOT / "docs/examples/events.ndjson"]
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as rfmd:
+        watchdog = threading.Timer(600, rfmd.kill)
         watchdog.start()
         try:
-            link = next((found[0] for line in demo.stdout if (found := re.search(r"http://\S+/enter\S+", line))), "")
-            expect(link, "rfmd demo ended without a link")
+            link = next((found[0] for line in rfmd.stdout if (found := re.search(r"http://\S+/enter\S+", line))), "")
+            expect(link, "rfmd explore ended without a link")
             with sync_playwright() as playwright:
                 browser = playwright.chromium.launch(
                     executable_path=shutil.which("chromium-headless-shell"),
@@ -74,8 +74,8 @@ def main() -> None:
                 )
                 check(Place(browser, link, pictures=pathlib.Path(sys.argv[2]) if sys.argv[2:] else None))
         finally:
-            demo.terminate()
-            demo.communicate()
+            rfmd.terminate()
+            rfmd.communicate()
             watchdog.cancel()
     print("the manual passed")
 
