@@ -115,10 +115,12 @@ import Testing
         #expect(outcome.passed, "\(outcome.violations)")
     }
 
-    /// The link was not read before the move, and its slow producer stamped it before the return of its erased id.
-    @Test func anUnreadLinkFromASlowProducerSurvivesAMove() {
-        let outcome = Simulation.run(17_394_613_481_959)
-        withKnownIssue("without offsets, only its timestamp can say whether a record preceded a return") {
+    /// A record was not read before the move, and its slow producer stamped it too early. In the first seed, it is a link
+    /// that seems to precede the return of its erased id. In the second, two orders seem to precede the erasure.
+    @Test(arguments: [17_394_613_481_959, 13_199_744_366_243] as [UInt64])
+    func anUnreadRecordFromASlowProducerSurvivesAMove(seed: UInt64) {
+        let outcome = Simulation.run(seed)
+        withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure or a return") {
             #expect(outcome.passed, "\(outcome.violations)")
         }
     }
