@@ -1,7 +1,7 @@
 """Reads the source tree, and formats Markdown."""
 
 import re
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -50,12 +50,23 @@ def code_list(names: Iterable[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
-def describe(name: str, variants: list[Node]) -> str:
+def variants(node: Node, resolve: Callable[[str], Node], stop_at: str) -> Iterator[Node]:
+    """Yields a JSON Schema node, its definition, alternatives and items. The reference `stop_at` is not followed."""
+    yield node
+    if "$ref" in node and node["$ref"] != stop_at:
+        yield from variants(resolve(node["$ref"]), resolve, stop_at)
+    for alternative in node.get("oneOf", []) + node.get("anyOf", []):
+        yield from variants(alternative, resolve, stop_at)
+    if "items" in node:
+        yield from variants(node["items"], resolve, stop_at)
+
+
+def describe(name: str, forms: list[Node]) -> str:
     """Returns the first description in these JSON Schema nodes, and their choices unless it names them all."""
-    text: str = next((node["description"] for node in variants if "description" in node), "")
+    text: str = next((node["description"] for node in forms if "description" in node), "")
     if not text:
         raise SourceError(f"{name} has no description in its schema")
-    choices = [choice for node in variants for choice in node.get("enum", [])]
+    choices = [choice for node in forms for choice in node.get("enum", [])]
     if all(f"`{choice}`" in text for choice in choices):
         return text
     return f"{text} Values: {code_list(choices)}."

@@ -2,9 +2,8 @@
 
 import json
 import re
-from collections.abc import Iterator
 
-from .common import Node, Regions, code_list, describe, item, read, require_same
+from .common import Node, Regions, code_list, describe, item, read, require_same, variants
 
 SCHEMA = json.loads(read("Config/rfmd.schema.json"))
 # The top-level keys of each region.
@@ -28,23 +27,18 @@ SECTIONS = {
 SUMMARISED = {"inputs.kind", "inputs.fields", "inputs.events", "scores.frequency", "scores.monetary"}
 # The choices of these keys have pages of their own.
 CHOICE_PAGES = {"inputs.format": "[Formats](formats.md)", "preset": "[Presets](presets.md)"}
+# A secret counts as a single value.
 SECRET = "#/$defs/secret"
 
 
-def variants(node: Node) -> Iterator[Node]:
-    """Yields a node, its definition, its alternatives and its items. A secret counts as a single value."""
-    yield node
-    if "$ref" in node and node["$ref"] != SECRET:
-        yield from variants(SCHEMA["$defs"][node["$ref"].removeprefix("#/$defs/")])
-    for alternative in node.get("anyOf", []):
-        yield from variants(alternative)
-    if "items" in node:
-        yield from variants(node["items"])
+def resolve(reference: str) -> Node:
+    node: Node = SCHEMA["$defs"][reference.removeprefix("#/$defs/")]
+    return node
 
 
 def entries(path: list[str], node: Node, required: bool = False) -> list[str]:
     """Returns the list items of a key and of the keys within it."""
-    name, forms = ".".join(path), list(variants(node))
+    name, forms = ".".join(path), list(variants(node, resolve, stop_at=SECRET))
     children = [
         (key, child, key in form.get("required", []))
         for form in forms

@@ -2,12 +2,12 @@
 
 import json
 from collections import Counter
-from collections.abc import Iterator
 
-from .common import ROOT, Node, Regions, code_list, describe, item, read
+from .common import ROOT, Node, Regions, code_list, describe, item, read, variants
 
 SCHEMAS = {path.stem: json.loads(read(path)) for path in sorted((ROOT / "docs/schemas").glob("*.json"))}
 PREFIX = "urn:rfmd:schema:"
+# Comparisons have a region of their own.
 COMPARISON = PREFIX + "common.v1#/$defs/condition"
 # A field that this many schemas describe alike is listed once, as a common field.
 COMMON_FROM = 3
@@ -21,24 +21,14 @@ def resolve(reference: str) -> Node:
     return node
 
 
-def variants(node: Node) -> Iterator[Node]:
-    """Yields a node, its definition, its alternatives and its items. Comparisons have a region of their own."""
-    yield node
-    if "$ref" in node and node["$ref"] != COMPARISON:
-        yield from variants(resolve(node["$ref"]))
-    for alternative in node.get("oneOf", []) + node.get("anyOf", []):
-        yield from variants(alternative)
-    if "items" in node:
-        yield from variants(node["items"])
-
-
 def fields(node: Node, depth: int = 0) -> dict[str, str]:
     """Returns the list item of each field, including the fields within it."""
     found = {}
-    for form in variants(node):
+    for form in variants(node, resolve, stop_at=COMPARISON):
         for name, field in form.get("properties", {}).items():
             nested = [] if name == "data" else list(fields(field, depth + 1).values())
-            found[name] = "\n".join([item(f"`{name}`: {describe(name, list(variants(field)))}", depth), *nested])
+            text = describe(name, list(variants(field, resolve, stop_at=COMPARISON)))
+            found[name] = "\n".join([item(f"`{name}`: {text}", depth), *nested])
     return found
 
 
