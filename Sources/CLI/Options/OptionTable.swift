@@ -29,7 +29,7 @@ package enum OptionTable {
     package static let commands: [CommandSpec] = [
         serve, add,
         CommandSpec(
-            "run", "read events from Kafka and publish changes until SIGTERM", group: .service,
+            "run", "read events from the inputs and publish changes until SIGTERM", group: .service,
             details: """
                 Recovers each assigned shard from its snapshot and journal, and then processes records. On SIGTERM or \
                 SIGINT it commits the pending batch, writes a final snapshot and exits. On SIGHUP it reloads the \
@@ -403,6 +403,8 @@ package enum OptionTable {
                 fit: how long the cockpit takes to compute a fit, compared with a what-if query.
                 deliver: webhooks per second through the queue and the sender, compared with a plain libcurl loop.
                 intake: the intake's memory per order, order update, buyer and alias.
+                ledger: how the contact ledger grows over a year of weekly one-off campaigns.
+                edit: the engine's throughput in the day after an edit of the rules.
                 end-to-end: the daemon versus a plain consumer, with other rules, and as 'rfmd init' sets it up.
                 latency: the time from a record to its event, compared with a plain copy (needs a local broker).
                 asked: the same as latency, while a cockpit is queried once a second.
