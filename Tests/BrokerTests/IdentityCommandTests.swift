@@ -203,7 +203,7 @@ extension TransportTests {
             try shop.awaitCustomer("new", orders: 1)
             let preview = try shop.command("merge", "old", "new", "--dry-run")
             #expect(
-                preview.outputText.contains("21.00") && preview.outputText.contains("A merge cannot be undone"),
+                preview.outputText.contains("21.00") && preview.outputText.contains("Undoing a merge needs a recount"),
                 "\(preview.errorText)")
             #expect(try shop.command("merge", "old", "new").status == 64)
             #expect(try shop.command("merge", "old", "new", "--yes").outputText.contains("merged: old into new"))

@@ -46,8 +46,8 @@ extension OptionTable {
         "merge", "merge one customer into another", group: .operations,
         details: """
             Shows both customers and a preview of the merged customer. It then asks the running daemon to \
-            merge OLD into NEW, and waits until that is done. Later events for OLD are attributed to NEW. A merge \
-            cannot be undone. The configuration must have an 'identity' section.
+            merge OLD into NEW, and waits until that is done. Later events for OLD are attributed to NEW. Undoing a \
+            merge needs 'rfmd recount --undo-merge OLD'. The configuration must have an 'identity' section.
             """,
         options: [
             config, yes,

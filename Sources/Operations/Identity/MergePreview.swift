@@ -53,7 +53,7 @@ package struct MergePreview {
             notes.append("An order that appears under both customers counts only once.")
         }
         notes.append(
-            "Later events for \(IDText.word(old.id)) are attributed to \(IDText.word(new.id)). A merge cannot be undone."
+            "Later events for \(IDText.word(old.id)) are attributed to \(IDText.word(new.id)). Undoing a merge needs a recount."
         )
         return (TextTable.lines(rows) + [""] + notes).map { "\($0)\n" }.joined()
     }
@@ -78,7 +78,7 @@ package struct MergePreview {
         return rows
     }
 
-    private static func word(_ consent: Bool?) -> String { consent.map { $0 ? "granted" : "refused" } ?? "-" }
+    private static func word(_ consent: Bool?) -> String { consent.map { $0 ? "opted in" : "opted out" } ?? "-" }
 
     /// Adds two decimal numbers exactly. Each must either be 0 or have as many decimal places as the currency.
     private static func sum(_ one: String, _ other: String) -> String {
