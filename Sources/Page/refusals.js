@@ -12,7 +12,7 @@ const PHRASES = {
   number: /the number (has too many digits|is too large)/,
   whole: /a duration must be a whole number/,
   window: /(?:longer than the|kept for|from 1d to) (?<n>\d+)/,
-  count: /at most \d+ (playbooks )?are allowed|too many segments/,
+  count: /at most \d+ (campaigns )?are allowed|too many segments/,
   size: /: shorten|a rule of 1 to/,
   consent: /'(?<name>[^']+)' may need a different consent/,
   destination: /(?:no|unknown) destination (?:named )?'(?<name>[^']+)'/,

@@ -194,7 +194,7 @@ extension TransportTests {
             #expect(try daemon.reload(file("two") + playbooks) == nil)
             #expect(daemon.log.contains(/code=edit_returned.*the tag 'one'/))
 
-            let refusal = "overridden edit of the playbook 'thanks'"
+            let refusal = "overridden edit of the campaign 'thanks'"
             #expect(try daemon.reload(file("two"))?.contains(refusal) == true)
             #expect(try rfmd("validate", "--connect", on: yaml).contains(refusal))
             try daemon.stop()

@@ -119,7 +119,7 @@ import Testing
         let body = Array(#"{"ladders": {"tier": {"top": "\#(rule)"}}}"#.utf8)
         let draft = try RuleDraft(body, of: version(.warning("quiet"), when: "orders(11d) == 0"))
         let problem = #expect(throws: Problem.self) { try draft.rules() }
-        #expect(problem?.status == 422 && problem?.detail?.contains("playbook 'win_back'") == true)
+        #expect(problem?.status == 422 && problem?.detail?.contains("campaign 'win_back'") == true)
     }
 
     /// A reconstruction runs without tags. It must drop the playbook too, or else the playbook's tag trigger would not

@@ -51,7 +51,7 @@ import Testing
 
     @Test func withoutAControlGroupBeforeAndAfterAreCompared() throws {
         let text = words(try measure("c1\nc2\n", orders: orders, twoWeeks))
-        #expect(text.hasPrefix("list.csv (external): a before-and-after comparison There is no control group"))
+        #expect(text.hasPrefix("list.csv (external): a before-and-after comparison There is no holdout"))
         #expect(text.contains("before 2 - 2 1 50% 5.0000 action 2 - 2 2 100% 40.0000"), "\(text)")
         #expect(!text.contains("total profit"))
     }
@@ -126,7 +126,7 @@ import Testing
         defer { withExtendedLifetime(server) {} }
         let config = ["-c", try runs.configuration("cockpit: { socket: \(socket) }")]
         let text = words(try runs.rfmd(["campaigns"] + config))
-        #expect(text.contains("): no useful effect") && !text.contains("too early"), "\(text)")
+        #expect(text.contains("): no useful effect") && !text.contains("no verdict yet"), "\(text)")
         #expect(
             text.contains("cannot be measured from the stored orders") && text.contains("are being measured now"),
             "\(text)")
@@ -177,7 +177,7 @@ import Testing
         let config = ["-c", try runs.configuration("cockpit: { socket: \(socket) }")]
 
         let text = words(try runs.rfmd(["campaigns", "win_back"] + config))
-        #expect(text.hasPrefix("win_back (playbook, phase 1a2b3c4d): pays"))
+        #expect(text.hasPrefix("win_back (run by rfmd, phase 1a2b3c4d): profitable"))
         #expect(
             text.contains("capped at 3.00, which excludes 0.00 in holdout, 20.00 in mail. Skipped: 3 (cap)."), "\(text)"
         )
@@ -216,7 +216,7 @@ import Testing
         }
         let text = words(
             try measure(list, orders: orders, ["--sent", "2008-03-10", "--for", "14d", "--control", "No E-Mail"]))
-        #expect(text.hasPrefix("list.csv (external): pays"))
+        #expect(text.hasPrefix("list.csv (external): profitable"))
         #expect(text.contains("revenue per customer +0.7698 (+0.2681 to +1.2715)"), "\(text)")
         #expect(text.contains("Womens E-Mail compared with the holdout: inconclusive"))
         #expect(text.contains("revenue per customer +0.4244 (-0.0260 to +0.8748)"), "\(text)")

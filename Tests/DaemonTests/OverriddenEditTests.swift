@@ -102,7 +102,7 @@ import Worker
         let moved = try reload(movedHello)
         #expect(!LoadedFile(comparedTo: moved).mayBringBackEdits)
         #expect(try LoadedFile(comparedTo: write(EditedShop.text)).mayBringBackEdits)
-        #expect(try changes(under: EditedShop.text).refusal?.contains("the playbook 'hello'") == true)
+        #expect(try changes(under: EditedShop.text).refusal?.contains("the campaign 'hello'") == true)
         // The remedy works although the file on disk no longer overrides the edit.
         try shop.post(discard)
         #expect(try changes(under: EditedShop.text).refusal == nil && shop.version.playbooks.map(\.name) == ["back"])
@@ -111,7 +111,7 @@ import Worker
     @Test func aChangedPlaybookDoesNotReturnWhenTheFileChangesBack() throws {
         try shop.post(change("playbook", "back", #"{"trigger":{"ladder":"tier","to":"top"},"to":"falls"}"#))
         try reload(EditedShop.text.replacing("to: crm", with: "to: falls"))
-        #expect(try changes(under: EditedShop.text).refusal?.contains("the playbook 'back'") == true)
+        #expect(try changes(under: EditedShop.text).refusal?.contains("the campaign 'back'") == true)
     }
 
     @Test func theListOfThePreviousReleaseStillGuardsItsEdits() throws {

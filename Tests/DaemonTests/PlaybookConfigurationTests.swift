@@ -129,7 +129,7 @@ import Testing
         ("consent: region", "consent", "no consent 'region'; known: marketing"),
         ("to: crm, arms: [{ name: a }, { name: b }]", "to", "no destination 'crm'"),
         ("arms: [{ name: holdout }]", "arms[0].name", "is reserved"),
-        ("arms: [{ name: a }, { name: a }]", "arms[1].name", "already has an arm"),
+        ("arms: [{ name: a }, { name: a }]", "arms[1].name", "already has a variant"),
         ("arms: [{ name: a, weight: 0 }]", "arms[0].weight", "from 1 to 10000"),
         ("with: { a: [b] }", "with.a", "expected a string"),
     ])

@@ -170,7 +170,7 @@ import Testing
         _ = try replay(Self.smallShop, plain)
         let text = try rfmd("whatif", "--state", state, proposed).outputText
         let expected = """
-            playbook win_back would have reached 3 customers in the last 90 days
+            campaign win_back would have reached 3 customers in the last 90 days
               6 triggers: 3 actions, 1 held out, 2 skipped (1 ordered, 1 condition)
               50 % ordered within 30 days anyway
               with 25 % held out, a 90-day test is too short to detect a lift
@@ -210,7 +210,7 @@ import Testing
         let soon = try rfmd("explain", "--state", state, "soon").outputText
         #expect(soon.contains("entered on 2025-07-19; the action was issued, and expires on 2025-07-22\n"), "\(soon)")
         let last = try rfmd("explain", "--state", state, "last").outputText
-        #expect(last.contains("  2025-08-11  playbook win_back: the customer is skipped (condition)\n"), "\(last)")
+        #expect(last.contains("  2025-08-11  campaign win_back: the customer is skipped (condition)\n"), "\(last)")
     }
 
     /// Playbook triggers refer to ladders and warnings. `rfmd suggest` replaces the ladders and drops the warnings, so

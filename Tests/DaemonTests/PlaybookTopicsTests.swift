@@ -94,11 +94,11 @@ import Worker
         #expect(try changes("playbooks: [{ name: p, trigger: { warning: overdue }, wait: 1d }]") == [])
         #expect(
             try changes("playbooks: [{ name: p, trigger: { warning: overdue }, holdout: 10% }]") == [
-                "the playbook 'p' begins a new phase, which is measured separately"
+                "the campaign 'p' begins a new phase, which is measured separately"
             ])
         #expect(
             try changes("playbooks: [{ name: q, trigger: { warning: overdue } }]") == [
-                "the playbook 'p' is removed, so its actions are withdrawn", "the playbook 'q' is added",
+                "the campaign 'p' is removed, so its actions are withdrawn", "the campaign 'q' is added",
             ])
         #expect(try load("").deletionWarnings.isEmpty)
     }

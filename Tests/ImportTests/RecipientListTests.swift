@@ -55,7 +55,7 @@ import Testing
         ),
         ("id,Email sent,SMS sent\nc1,2026-01-02,2026-01-05\n", "list.csv, row 2: several columns may say when"),
         ("id,arm,holdout\nc1,a,1\nc2,control,0\n", "list.csv, row 3: '0' in 'holdout' contradicts the group"),
-        ("id,Test group\nc1,1\nc2,0\n", "list.csv: 'Test group' looks like a control group: add --group"),
+        ("id,Test group\nc1,1\nc2,0\n", "list.csv: 'Test group' looks like a holdout: add --group"),
         ("id,sent\n2.31085E+18,2026-01-02\n", "list.csv, row 2: a spreadsheet has truncated the id"),
     ])
     func errorsSayWhereAndWhatToDo(text: String, message: String) { #expect(problem(text).hasPrefix(message)) }

@@ -123,7 +123,7 @@ def test_a_reload_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
     send_campaign_to(shop, "crm")
     old, new = (shop.destination(name, shop.crm) for name in ("crm", "sales"))
     shop.configure(destinations=[new])
-    expect_words(shop.rfmd("reload", status=1), "would end the playbook 'welcome'", "'crm'")
+    expect_words(shop.rfmd("reload", status=1), "would end the campaign 'welcome'", "'crm'")
     assert "welcome" in rule_names(shop) and "unusable" not in ask(shop, "/v1/edits")
     # These are the steps of the manual.
     shop.configure(destinations=[old, new])
@@ -158,8 +158,8 @@ def test_a_start_keeps_the_destination_of_a_campaign(shop: Shop) -> None:
     shop.stop()
     old, new = (shop.destination(name, shop.crm) for name in ("crm", "sales"))
     shop.configure(destinations=[new])
-    start_without(shop, "daemon", "would end the playbook")
-    expect_words(shop.rfmd("validate", status=1), "would end the playbook 'welcome'")
+    start_without(shop, "daemon", "would end the campaign")
+    expect_words(shop.rfmd("validate", status=1), "would end the campaign 'welcome'")
     shop.configure(destinations=[old, new])
     shop.rfmd("reload")
     shop.await_ready()
@@ -189,7 +189,7 @@ def test_a_reload_is_checked_against_the_state_while_the_daemon_is_down(shop: Sh
     slips = [("from EUR to GBP", {"money": {"currency": "GBP"}}),
              ("would not find the state", {"outputs": {"topics": {"journal": "other.journal"}}}),
              ("emit_from is fixed", {"emit_from": "2020-01-01T00:00:00Z"}),
-             ("would end the playbook 'welcome'", {"destinations": [shop.destination("sales", shop.crm)]})]
+             ("would end the campaign 'welcome'", {"destinations": [shop.destination("sales", shop.crm)]})]
     for reason, slip in slips:
         shop.write(good | slip)
         expect_words(shop.rfmd("reload", status=1), "the previous one stays active", reason)

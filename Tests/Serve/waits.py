@@ -110,4 +110,4 @@ def test_a_reload_reports_a_changed_wait(shop: Shop) -> None:
     given = rules(gold=300, silence=5)
     shop.start(destinations=[], **given)
     shop.configure(playbooks=[each | {"wait": "7h"} for each in given["playbooks"]])
-    expect_words(shop.rfmd("reload"), "Changed: the playbook 'win_back' has a new wait")
+    expect_words(shop.rfmd("reload"), "Changed: the campaign 'win_back' has a new wait")

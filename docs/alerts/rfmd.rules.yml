@@ -159,8 +159,8 @@ groups:
         expr: rfmd_actions_paused == 1
         labels: { severity: warning }
         annotations:
-          summary: playbook actions are paused
-          description: "{{ $labels.instance }} may have lost refusals or playbook entries, and contacts nobody until rfmd resume."
+          summary: campaign actions are paused
+          description: "{{ $labels.instance }} may have lost opt-outs or campaign entries, and contacts nobody until rfmd resume."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdActionsPaused"
       - alert: RfmdSourceStopped
         expr: rfmd_source_quiet == 1 or rfmd_source_unreadable == 1

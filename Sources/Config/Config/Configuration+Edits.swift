@@ -142,7 +142,7 @@ extension Configuration {
             }
             let playbooks = result.configuration.settings.names(in: .playbooks)
             if edit.object.kind == .pause, edit.text != nil, !playbooks.contains(edit.object.name) {
-                throw EditProblem(field: edit.key, reason: "there is no such playbook to pause")
+                throw EditProblem(field: edit.key, reason: "there is no such campaign to pause")
             }
         }
         return result
@@ -178,7 +178,7 @@ extension Configuration {
             }
             edited.settings.define(edit.object.name, in: section, as: edit.text, problems)
             if edited.settings.playbooks.count > Limits.playbooks {
-                return (self, refusal("at most \(Limits.playbooks) playbooks are allowed: remove one first"))
+                return (self, refusal("at most \(Limits.playbooks) campaigns are allowed: remove one first"))
             }
         }
         if problems.list.isEmpty { edited.recompile(problems) }

@@ -14,7 +14,7 @@ extension Configuration {
             warnings.append(
                 (
                     first.name.location, "playbooks",
-                    "no consent attribute is declared, so playbooks also act on customers who have opted out: declare one, as in attributes: { marketing: consent }"
+                    "no consent attribute is declared, so campaigns also act on customers who have opted out: declare one, as in attributes: { marketing: consent }"
                 ))
         }
         let day = CivilTime.millisecondsPerDay

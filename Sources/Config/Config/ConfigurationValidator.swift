@@ -239,7 +239,7 @@ struct ConfigurationValidator {
                 add(settings.tags[index].when, problem, of: "tag '\(settings.tags[index].name.value)'")
             case .playbook(let index, let problem):
                 guard let when = settings.playbooks[index].when else { continue }
-                add(when, problem, of: "playbook '\(settings.playbooks[index].name.value)'")
+                add(when, problem, of: "campaign '\(settings.playbooks[index].name.value)'")
             }
         }
     }

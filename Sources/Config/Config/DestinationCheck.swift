@@ -185,7 +185,7 @@ struct DestinationCheck {
         }
         let chosen = ChosenEvents(destination, settings)
         if destination.events.isEmpty && settings.defaultsToActions(destination) {
-            let subject = destination.hasBody ? "a webhook with a body" : "a playbook's destination"
+            let subject = destination.hasBody ? "a webhook with a body" : "a campaign's destination"
             let reason =
                 "filters do not apply to actions, and \(subject) gets no other events unless 'events' lists them"
             for filter in DestinationSettings.Filter.allCases { _ = require(filter, because: reason) { _ in false } }

@@ -44,7 +44,9 @@ package struct OverrideChanges {
 
 extension Edit.Object {
     /// Names the object in a message. Another program may have published any text as its name.
-    package var title: String { "the \(kind) '\(SourceText.sanitised(name, maxLength: 100))'" }
+    package var title: String {
+        "the \(kind == .playbook ? "campaign" : kind.rawValue) '\(SourceText.sanitised(name, maxLength: 100))'"
+    }
 }
 
 extension Edit {

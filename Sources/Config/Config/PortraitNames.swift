@@ -21,7 +21,10 @@ package struct PortraitNames: Equatable {
         /// The type of an attribute, the phase of a playbook, or one category of a destination's `events`.
         var type: String?
 
-        var text: String { "the \(kind == .attribute ? "\(type ?? "") " : "")\(kind) '\(name)'" }
+        var text: String {
+            let noun = kind == .playbook ? "campaign" : kind.rawValue
+            return "the \(kind == .attribute ? "\(type ?? "") " : "")\(noun) '\(name)'"
+        }
     }
 
     package struct Change {
@@ -68,7 +71,7 @@ package struct PortraitNames: Equatable {
             if entry.kind == .destination {
                 let reason =
                     actionOnlyDestinations.contains(entry.name)
-                    ? ": a playbook's destination gets only actions, unless its 'events' lists more" : ""
+                    ? ": a campaign's destination gets only actions, unless its 'events' lists more" : ""
                 return Change(
                     kind: .destination, text: "\(entry.text) no longer gets '\(entry.type ?? "")' events\(reason)")
             }
@@ -95,7 +98,7 @@ package struct PortraitNames: Equatable {
             else { return nil }
             let change =
                 before.wait == playbook.wait ? "new settings" : "a new wait, also for the customers who are waiting"
-            return Change(kind: .playbook, text: "the playbook '\(playbook.name)' has \(change)")
+            return Change(kind: .playbook, text: "the campaign '\(playbook.name)' has \(change)")
         }
         return removedOrChanged + adjusted
             + entries.filter { $0.kind != .destination && match($0, in: old) == nil }.map {

@@ -315,8 +315,8 @@ package final class Ruleset: Sendable {
     private static func checkShape(_ playbooks: [PlaybookSource], _ contact: ContactPolicy, _ schema: PortraitSchema)
         throws(RulesetProblem)
     {
-        if playbooks.count > Limits.playbooks { throw .shape("there are more than \(Limits.playbooks) playbooks") }
-        if Set(playbooks.map(\.name)).count != playbooks.count { throw .shape("two playbooks have the same name") }
+        if playbooks.count > Limits.playbooks { throw .shape("there are more than \(Limits.playbooks) campaigns") }
+        if Set(playbooks.map(\.name)).count != playbooks.count { throw .shape("two campaigns have the same name") }
         if !contact.isValid || contact.consentFields(in: schema) == nil {
             throw .shape("the contact policy is invalid")
         }

@@ -216,7 +216,7 @@ package struct RecipientList {
         }
 
         let roles: [(String, Int?)] = [
-            ("the customer", customer), ("the group", group), ("the control group's flag", flag), ("the date", sent),
+            ("the customer", customer), ("the group", group), ("the holdout's flag", flag), ("the date", sent),
         ]
         let read = roles.compactMap { role, column in
             column.flatMap { $0 < columns.count ? "'\(columns[$0].text)' is \(role)" : nil }
@@ -289,7 +289,7 @@ package struct RecipientList {
         if value == nil && column.flag == nil { return nil }
         let control = value == nil ? " and --control with that group's value" : ""
         return Refusal(
-            "\(sheet): \(value.map { "'\($0)' in " } ?? "")'\(column.name.text)' looks like a control group: "
+            "\(sheet): \(value.map { "'\($0)' in " } ?? "")'\(column.name.text)' looks like a holdout: "
                 + "add --group \(column.name.text.shellQuoted)\(control), or --group none to ignore it")
     }
 
@@ -327,13 +327,13 @@ package struct RecipientList {
             let reserved = ["control", Assignment.holdoutName]
             if arms.count(where: { reserved.contains($0.lowercased()) }) > 1 {
                 throw Refusal(
-                    "--control: only the control group can be called 'control' or '\(Assignment.holdoutName)': rename the other group"
+                    "--control: only the holdout can be called 'control' or '\(Assignment.holdoutName)': rename the other group"
                 )
             }
         } else {
             arms = names.map { isControl($0) ? Assignment.holdoutName : $0 }
             if names.count > 1 && !arms.contains(Assignment.holdoutName) {
-                report += "If one of \(listed) is a control group, specify it with --control\n"
+                report += "If one of \(listed) is a holdout, specify it with --control\n"
             }
         }
         return groups.map { arms[$0] }

@@ -372,7 +372,7 @@ package final class DaemonProcess {
 extension ActionPause {
     /// Why actions are paused, and how to go on.
     package static let reason =
-        "refusals and playbook entries from before the last recount, rebuild or restore may be lost"
+        "opt-outs and campaign entries from before the last recount, rebuild or restore may be lost"
     package static let remedy =
         "send or import your opt-outs again, repeat any lost erasures, and then run 'rfmd resume'"
 }

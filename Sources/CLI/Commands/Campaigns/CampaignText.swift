@@ -31,7 +31,8 @@ package struct CampaignText {
 
     private func lines(_ campaign: Node) -> [String] {
         let kind =
-            (campaign["kind"] ?? "").replacing("_", with: "-") + (campaign["phase"].map { ", phase \($0)" } ?? "")
+            (campaign["kind"] ?? "").replacing("playbook", with: "run by rfmd").replacing("_", with: "-")
+            + (campaign["phase"].map { ", phase \($0)" } ?? "")
         let hasHoldout = campaign["comparison"] == "holdout"
         var lines = ["\(campaign["name"] ?? "") (\(kind)): \(verdict(campaign) ?? "a before-and-after comparison")"]
         lines += [explanation(campaign), facts(campaign)].map { "  " + TextTable.wrapped($0, indent: 2) }
@@ -72,9 +73,15 @@ package struct CampaignText {
             }
     }
 
-    /// Returns the verdict, but not "too early" if waiting will not help.
+    /// Returns the verdict, but not "no verdict yet" if waiting will not help.
     private func verdict(_ node: Node) -> String? {
-        isUnmeasurable(node) ? "cannot be measured" : (node["outlook"] ?? node["verdict"])?.replacing("_", with: " ")
+        if isUnmeasurable(node) { return "cannot be measured" }
+        guard let code = node["outlook"] ?? node["verdict"] else { return nil }
+        switch code {
+        case "pays": return "profitable"
+        case "too_early": return "no verdict yet"
+        default: return code.replacing("_", with: " ")
+        }
     }
 
     private func isUnmeasurable(_ node: Node) -> Bool {
@@ -98,7 +105,7 @@ package struct CampaignText {
         case ("costs", _): return "Every variant earned less than the holdout, after costs."
         case (nil, _):
             return
-                "There is no control group, so the differences cannot be attributed to the campaign: they include seasonal changes and orders that would have been placed anyway."
+                "There is no holdout, so the differences cannot be attributed to the campaign: they include seasonal changes and orders that would have been placed anyway."
         default:
             if campaign["measured"] == "0" { return "No customer has been measured yet." }
             if campaign["outlook"] == "no_useful_effect" {

@@ -55,7 +55,7 @@ extension DeliverCommand {
                     + "\(successor) must not get: configure \(name) again as it was and reload, or discard them")
         }
         if messages.actions > 0 && configuration.topics(of: target).actions == nil {
-            throw TextFailure(text: "\(successor) takes no actions: name it in a playbook's 'to', and reload")
+            throw TextFailure(text: "\(successor) takes no actions: name it in a campaign's 'to', and reload")
         }
         try queue.explainingFailure { () throws(DatabaseFailure) in try queue.setSuccessor(successor) }
         printOut(

@@ -14,13 +14,13 @@ extension SettingsLoader {
         if items.count > Limits.playbooks {
             problems.add(
                 items[Limits.playbooks].location, "playbooks",
-                "there are \(items.count) playbooks; at most \(Limits.playbooks) are allowed")
+                "there are \(items.count) campaigns; at most \(Limits.playbooks) are allowed")
         }
         var names: Set<String> = []
         return items.enumerated().compactMap { index, item in
             var section = Section(item, path: "playbooks[\(index)]", problems: problems)
             guard case .mapping = item.content else { return nil }
-            let name = section.uniqueName(among: &names, "there is already a playbook named")
+            let name = section.uniqueName(among: &names, "there is already a campaign named")
             if let name { definitions[name.value] = Definition(node: item) }
             return playbook(&section, name ?? Located("", location: item.location, key: section.fullKey("name")))
         }
@@ -57,8 +57,8 @@ extension SettingsLoader {
         }
         section.finish(advice: [
             "margin": "write measure: { margin: 40% }", "cooldown": "use 'again', as in again: 60d",
-            "quiet": "set it under 'contact', where it applies to all playbooks",
-            "at_most": "set it under 'contact', where it applies to all playbooks",
+            "quiet": "set it under 'contact', where it applies to all campaigns",
+            "at_most": "set it under 'contact', where it applies to all campaigns",
         ])
         return playbook
     }
@@ -111,18 +111,19 @@ extension SettingsLoader {
         if items.isEmpty { return [.init(action: common)] }
         if items.count > Limits.arms {
             problems.add(
-                items[Limits.arms].location, key, "there are \(items.count) arms; at most \(Limits.arms) are allowed")
+                items[Limits.arms].location, key,
+                "there are \(items.count) variants; at most \(Limits.arms) are allowed")
         }
         var names: Set<String> = []
         return items.enumerated().compactMap { index, item in
             var section = Section(item, path: "\(key)[\(index)]", problems: problems)
             guard case .mapping = item.content else { return nil }
-            let name = section.uniqueName(among: &names, "the playbook already has an arm named")
+            let name = section.uniqueName(among: &names, "the campaign already has a variant named")
             if let name { checkName(name, problems) }
             if let name, name.value == Assignment.holdoutName {
                 problems.add(
                     at: name,
-                    "the name '\(name.value)' is reserved: to add a control group, set 'holdout: 20%' at the same level as 'arms'"
+                    "the name '\(name.value)' is reserved: to add a holdout, set 'holdout: 20%' at the same level as 'arms'"
                 )
             }
             let arm = PlaybookSettings.Arm(
@@ -149,7 +150,7 @@ extension SettingsLoader {
         if action.parameters.count > Limits.armParameters || bytes > Limits.armParameterBytes {
             with.problems.add(
                 with.location, with.path,
-                "an arm can have at most \(Limits.armParameters) parameters, with at most \(Limits.armParameterBytes) bytes of keys and values in total; keep long text in the system that sends the message"
+                "a variant can have at most \(Limits.armParameters) parameters, with at most \(Limits.armParameterBytes) bytes of keys and values in total; keep long text in the system that sends the message"
             )
         }
         return action

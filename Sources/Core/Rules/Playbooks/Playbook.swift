@@ -26,9 +26,9 @@ package final class Playbook: Sendable {
     ) throws(RulesetProblem) {
         func index(of name: String, in names: [String], _ noun: String) throws(RulesetProblem) -> Int {
             if let index = names.firstIndex(of: name) { return index }
-            throw .shape("the playbook '\(source.name)' refers to the \(noun) '\(name)', which does not exist")
+            throw .shape("the campaign '\(source.name)' refers to the \(noun) '\(name)', which does not exist")
         }
-        guard source.isValid else { throw .shape("the playbook '\(source.name)' has a value that is out of range") }
+        guard source.isValid else { throw .shape("the campaign '\(source.name)' has a value that is out of range") }
         switch source.trigger {
         case .warning(let name): trigger = .warning(try index(of: name, in: warnings.map(\.name), "warning"))
         case .tag(let name): trigger = .tag(try index(of: name, in: tags.map(\.name), "tag"))
@@ -41,12 +41,12 @@ package final class Playbook: Sendable {
                 return mask
             }
             if from.isEmpty && to.isEmpty {
-                throw .shape("the trigger of the playbook '\(source.name)' does not specify a rung")
+                throw .shape("the trigger of the campaign '\(source.name)' does not specify a rung")
             }
             trigger = .ladder(ladder, from: try mask(from), to: try mask(to))
         }
         guard let fields = policy.consentFields(named: source.consent, in: schema) else {
-            throw .shape("the playbook '\(source.name)' refers to a consent that is not declared")
+            throw .shape("the campaign '\(source.name)' refers to a consent that is not declared")
         }
         consents = fields
         favourite = try source.favourite.map { name throws(RulesetProblem) in

@@ -252,7 +252,7 @@ extension Cockpit {
         if let window = changes.window { try requireOrders(toMeasure: name, for: window, recorder) }
         var added = 0
         switch try kind(ofCampaign: name, recorder, rules.version) {
-        case .playbook: throw Problem(409, "'\(name)' is a playbook", "change it in the configuration")
+        case .playbook: throw Problem(409, "'\(name)' is a campaign that rfmd runs", "change it in the configuration")
         case nil where members.isEmpty: throw .unknownCampaign(name)
         case _ where members.isEmpty:
             do throws(DatabaseFailure) { try recorder.store.change(name, changes) } catch {

@@ -102,7 +102,7 @@ extension Cockpit {
 
     private func apply(_ draft: EditDraft, by principal: Principal) throws(Problem) -> Int {
         guard principal.canManage || draft.onlyPauses else {
-            throw Problem(403, "only a manager may apply this change", "an editor may only pause a playbook")
+            throw Problem(403, "only a manager may apply this change", "an editor may only pause a campaign")
         }
         let author = principal.name ?? (principal.isLocalProcess ? "(socket)" : "(link)")
         // Whoever loses the race for a number checks the draft again, on top of the winner's revision.

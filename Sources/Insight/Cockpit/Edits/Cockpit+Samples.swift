@@ -23,7 +23,7 @@ extension Cockpit {
         let state = try editState()
         let edits = try EditDraft(request.body, state.file, now: options.now).proposedEdits(state.file)
         let drafted = edits.map(\.object).filter { $0.kind == .playbook }.map(\.name)
-        guard drafted.count == 1 else { throw .invalidEdit("changes", "a test needs exactly one playbook") }
+        guard drafted.count == 1 else { throw .invalidEdit("changes", "a test needs exactly one campaign") }
         do { _ = try state.file.applying(edits, after: state.inForce.edits) } catch { throw error.problem }
         let playbook = state.unpausedPlaybooks(after: edits).first { $0.name == drafted[0] }
         let samples = zip(playbook?.arms ?? [], playbook?.destinations ?? []).compactMap { arm, destination in

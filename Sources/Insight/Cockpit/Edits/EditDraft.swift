@@ -44,7 +44,7 @@ struct EditDraft {
         var edits = proposedEdits(file)
         let latest = log.revisions.latestEdits
         if onlyPauses {
-            if edits.allSatisfy(latest.contains) { throw .invalidEdit("changes", "the playbook is already paused") }
+            if edits.allSatisfy(latest.contains) { throw .invalidEdit("changes", "the campaign is already paused") }
             return edits
         }
         if revision > log.head { throw Problem(409, "unknown revision", "the latest is \(log.head): reload the page") }

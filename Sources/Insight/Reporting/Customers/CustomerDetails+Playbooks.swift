@@ -122,7 +122,7 @@ extension CustomerDetails {
 
     func playbookLines() -> [String] {
         if rules.playbooks.isEmpty { return [] }
-        var lines = ["", "playbooks"]
+        var lines = ["", "campaigns"]
         let features = reader.features(ordinal)
         for playbook in rules.playbooks {
             let (source, statuses) = (playbook.source, statuses(in: playbook.source))
@@ -130,7 +130,7 @@ extension CustomerDetails {
             let condition = source.condition.map { ": \($0)" } ?? ""
             lines.append("\(mark) \(source.name), in \(CustomerDetails.text(ofArm: arm(in: source)))\(condition)")
             if let rule = playbook.condition { lines += conditions(rule.code, rule.conditionTexts, features) }
-            if statuses.isEmpty { lines.append("    has not entered this playbook") }
+            if statuses.isEmpty { lines.append("    has not entered this campaign") }
             lines += statuses.map { status in
                 let (since, until) = (day(status.since), status.until.map(day))
                 return switch status.state {

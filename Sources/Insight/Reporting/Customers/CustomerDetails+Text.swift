@@ -70,7 +70,7 @@ extension CustomerDetails {
                 case .rung(let from, let to): "\(change.name): \(from ?? "none") -> \(to)"
                 case .warning(let isResolved): "warning \(change.name) \(isResolved ? "is resolved" : "is raised")"
                 case .tag(let isEntered): "\(isEntered ? "gains" : "loses") the tag \(change.name)"
-                case .playbook(let step): "playbook \(change.name): \(step.text)"
+                case .playbook(let step): "campaign \(change.name): \(step.text)"
                 }
             return "  \(day(change.at))  \(description)"
         }

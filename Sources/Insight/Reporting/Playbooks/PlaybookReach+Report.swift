@@ -48,7 +48,7 @@ extension PlaybookReach.Counts {
     fileprivate var lines: [String] {
         let reasons = orderedSkips.map { "\($0.count) \($0.reason)" }.joined(separator: ", ")
         var lines = [
-            "playbook \(playbook.name) would have reached \(estimates.isEmpty ? "" : "about ")\(customers.counted("customer")) in the last 90 days",
+            "campaign \(playbook.name) would have reached \(estimates.isEmpty ? "" : "about ")\(customers.counted("customer")) in the last 90 days",
             "  \(triggered.counted("trigger")): \(actions.counted("action")), \(heldOut) held out, \(triggered - entered) skipped"
                 + (reasons.isEmpty ? "" : " (\(reasons))"),
         ]
@@ -82,7 +82,7 @@ extension PlaybookReach.Estimate {
         switch self {
         case .sample: "it is extrapolated from a sample of the customers"
         case .clicks: "the state does not keep past clicks; to include them, run 'rfmd replay' on the events"
-        case .portraits: "the playbook's rules read portraits, and only the current attribute values are known"
+        case .portraits: "the campaign's rules read portraits, and only the current attribute values are known"
         case .consents: "only the customers' current consents are known"
         case .fit: "it applies the current fit to past dates"
         case .refundDates: "the state does not keep the dates of refunds"

@@ -179,7 +179,7 @@ package struct RuleDraft {
                 // A draft cannot edit a playbook, but it can still break one. All rules together may use only a limited
                 // number of time windows, and the draft's rules may leave none for the playbook.
                 let name = version.playbooks[index].name
-                let detail = "this change breaks the 'when' condition of playbook '\(name)': \(problem.message)"
+                let detail = "this change breaks the 'when' condition of campaign '\(name)': \(problem.message)"
                 throw Problem(422, "invalid rules", detail, extraMembers: { $0.string("playbook", name) })
             case .shape(let text): throw Problem(422, "invalid rules", text)
             }
