@@ -208,8 +208,11 @@ import Testing
     }
 
     @Test func theDocumentedExamplesAreValid() throws {
-        let examples = try EventSchemaTests.examples()
-        #expect(examples.count == 11)
+        let introductory = try Self.examples(in: "docs/events/subscribe.md")
+        let detailed = try Self.examples(in: "docs/development/details/subscribe.md")
+        #expect(introductory.count == 1)
+        #expect(detailed.count == 10)
+        let examples = introductory + detailed
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
         for (example, verdict) in zip(examples, verdicts) { #expect(verdict.errors == [], "\(example)") }
         #expect(verdicts.contains { $0.schema == "dead-letter-truncated.v1" })
@@ -217,7 +220,7 @@ import Testing
 
     /// A field must be explained in a list. Appearing in an example is not enough.
     @Test func theDocumentationExplainsEveryField() throws {
-        let text = try EventSchemaTests.page("reference/events.md")
+        let text = try Repository.text("docs/reference/events.md")
         let entries = text.components(separatedBy: "\n").filter { $0.contains("- `") }.joined()
         var names: Set<String> = []
         func collect(_ value: Any) {
@@ -236,7 +239,7 @@ import Testing
     }
 
     @Test(arguments: RejectionReason.allCases) func theDocumentationNamesEveryReason(reason: RejectionReason) throws {
-        let text = try EventSchemaTests.page("events/subscribe.md")
+        let text = try Repository.text("docs/events/subscribe.md")
         #expect(text.contains("\n| `\(reason.name)` | "))
     }
 
@@ -357,13 +360,9 @@ import Testing
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])
     }
 
-    private static func page(_ path: String) throws -> String {
-        String(decoding: try Data(contentsOf: docs.appendingPathComponent(path)), as: UTF8.self)
-    }
-
-    /// Returns the JSON code blocks in docs/development/details/subscribe.md, each joined into one line.
-    private static func examples() throws -> [String] {
-        let text = try page("development/details/subscribe.md")
+    /// Returns the JSON code blocks of a page, each joined into one line.
+    private static func examples(in path: String) throws -> [String] {
+        let text = try Repository.text(path)
         return text.components(separatedBy: "```json\n").dropFirst().compactMap {
             $0.components(separatedBy: "\n```").first?.replacingOccurrences(of: "\n", with: "")
         }
