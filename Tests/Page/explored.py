@@ -5,14 +5,11 @@ import datetime
 import pathlib
 import random
 import re
-import shutil
-import subprocess
 import sys
 import tempfile
-import threading
 import urllib.parse
 
-from playwright.sync_api import sync_playwright
+from exploring import explore
 from see_figures import count, fits_two_screens
 from visit import Place, Visit, expect
 
@@ -224,27 +221,12 @@ def check(place: Place, orders: Orders) -> None:
 
 
 def main() -> None:
-    """Starts the binary and a browser, and stops both at the end."""
     orders, pictures = generate(), pathlib.Path(sys.argv[2]) if sys.argv[2:] else None
     with tempfile.TemporaryDirectory() as folder:
         file = pathlib.Path(folder, "orders.csv")
         file.write_text(export(orders))
-        command = [sys.argv[1], "explore", str(file), "--currency", "EUR", "--zone", "UTC"]
-        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as explore:
-            watchdog = threading.Timer(600, explore.kill)
-            watchdog.start()
-            try:
-                link = next((found[0] for line in explore.stdout if (found := re.search(r"http://\S+", line))), "")
-                expect(link, "rfmd explore ended without a link")
-                with sync_playwright() as playwright:
-                    browser = playwright.chromium.launch(
-                        executable_path=shutil.which("chromium-headless-shell"),
-                        args=["--no-sandbox", "--disable-dev-shm-usage"],
-                    )
-                    check(Place(browser, link, pictures=pictures), orders)
-            finally:
-                watchdog.cancel()
-                explore.terminate()
+        with explore(sys.argv[1], file, "--currency", "EUR", "--zone", "UTC", pictures=pictures) as place:
+            check(place, orders)
     print("the explored shop passed")
 
 

@@ -1,13 +1,10 @@
 #!/usr/bin/env python3
 """manual.py BINARY [PICTURES]: checks the rendered manual's links, and reads and searches it in a real cockpit."""
 import pathlib
-import re
-import shutil
 import subprocess
 import sys
-import threading
 
-from playwright.sync_api import sync_playwright
+from exploring import explore
 from visit import Place, Visit, expect
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -60,23 +57,9 @@ def check(place: Place) -> None:
 
 def main() -> None:
     subprocess.run([sys.executable, "-B", ROOT / "Manual/check_links.py"], check=True)
-    command = [sys.argv[1], "explore", ROOT / "docs/examples/events.ndjson"]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as rfmd:
-        watchdog = threading.Timer(600, rfmd.kill)
-        watchdog.start()
-        try:
-            link = next((found[0] for line in rfmd.stdout if (found := re.search(r"http://\S+/enter\S+", line))), "")
-            expect(link, "rfmd explore ended without a link")
-            with sync_playwright() as playwright:
-                browser = playwright.chromium.launch(
-                    executable_path=shutil.which("chromium-headless-shell"),
-                    args=["--no-sandbox", "--disable-dev-shm-usage"],
-                )
-                check(Place(browser, link, pictures=pathlib.Path(sys.argv[2]) if sys.argv[2:] else None))
-        finally:
-            rfmd.terminate()
-            rfmd.communicate()
-            watchdog.cancel()
+    pictures = pathlib.Path(sys.argv[2]) if sys.argv[2:] else None
+    with explore(sys.argv[1], ROOT / "docs/examples/events.ndjson", pictures=pictures) as place:
+        check(place)
     print("the manual passed")
 
 
