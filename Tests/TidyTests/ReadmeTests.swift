@@ -43,6 +43,39 @@ import Testing
         #expect(commands.count == 4)
     }
 
+    /// Returns the commands in a page's code. Within a list, an indented line is prose unless it is fenced.
+    private func mentionedCommands(in page: String) -> [String] {
+        var commands: [String] = []
+        var (isFenced, isInList) = (false, false)
+        let (listItem, mention) = (#/(?:-|\d+\.) /#, #/(?:`|    |debug/)rfmd (\w+)/#)
+        for line in page.split(separator: "\n") {
+            if line.trimmingCharacters(in: .whitespaces).hasPrefix("```") { isFenced.toggle() }
+            if !line.hasPrefix(" ") { isInList = line.prefixMatch(of: listItem) != nil }
+            let isProse = isInList && !isFenced
+            for match in line.matches(of: mention) {
+                if isProse && match.0.hasPrefix(" ") { continue }
+                commands.append(String(match.1))
+            }
+        }
+        return commands
+    }
+
+    @Test func commandsAreReadOnlyFromCode() {
+        let page = """
+            - After `rfmd inline`,
+                rfmd retries.
+
+                ```sh
+                rfmd fenced
+                ```
+
+            Then run:
+
+                rfmd indented
+            """
+        #expect(mentionedCommands(in: page) == ["inline", "fenced", "indented"])
+    }
+
     @Test func everyMentionedCommandExists() throws {
         let binary = try Repository.binary()
         let overview = try Command.run(binary, ["help"]).outputText
@@ -50,9 +83,8 @@ import Testing
         #expect(commands.contains("replay") && commands.count > 7)
         var count = 0
         for path in try Repository.files("docs", suffixes: [".md"]) + ["README.md", "Config/rfmd.yaml"] {
-            for match in try Repository.text(path).matches(of: #/(?:`|    |debug/)rfmd (\w+)/#) {
+            for command in mentionedCommands(in: try Repository.text(path)) {
                 count += 1
-                let command = String(match.1)
                 #expect(
                     commands.contains(command) || ["COMMAND", "cannot"].contains(command), "\(path): rfmd \(command)")
             }
