@@ -77,8 +77,7 @@ def item(text: str, depth: int = 0) -> str:
     indent = "    " * depth
     lines = [indent + "-"]
     for word in re.findall(r"(?:`[^`]*`|\[[^]]*\]|\S)+", text):
-        # ReadmeTests takes an indented line that begins with "rfmd" for a command.
-        if len(lines[-1]) + len(word) >= WIDTH and re.match(r"(?!rfmd)[A-Za-z`\[(]", word):
+        if len(lines[-1]) + len(word) >= WIDTH and re.match(r"[A-Za-z`\[(]", word):
             lines.append(f"{indent}    {word}")
         else:
             lines[-1] += f" {word}"
