@@ -187,7 +187,8 @@ function variantFields({ values }, redraw) {
 function costFields({ values: { variants } }) {
   const cost = (key, index) =>
     variantField(variants, index, key, t(`oneoff.${key}`), { inputmode: 'decimal', placeholder: 0 }, names.currency);
-  return h('div', { class: 'pairs' }, variants.map((_, index) => [cost('cost', index), cost('cost_per_order', index)]));
+  const fields = variants.map((_, index) => [cost('cost', index), cost('cost_per_order', index)]);
+  return [h('div', { class: 'pairs' }, fields), hint(t('oneoff.advice'))];
 }
 
 /** @type {(form: Form) => import('./edits.js').Draft} */

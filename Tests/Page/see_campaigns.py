@@ -207,6 +207,7 @@ def own_campaigns_from_a_selection(place: Place) -> None:
         page.wait_for_selector("dialog .problem:has-text('already has this name')")
         form.get_by_text("Costs and measuring").click()
         expect(form.get_by_label("Gross margin").get_attribute("placeholder") == "40", "the default is not shown")
+        expect_text(visit, "dialog", "already discounted", "at a gross margin of 40%, enter 6")
         sound(visit, "campaigns-form")
         typed = {"Name": MARKUP, "Gross margin": "12.5", "per recipient": "0,005", "per order": "¥1,000"}
         for label, text in typed.items():

@@ -34,7 +34,8 @@ extension OptionTable {
                 help: "the gross margin as a share of revenue, such as 40%"),
             Option("cost", "AMOUNT", help: "the cost per recipient, such as 0.02"),
             Option(
-                "cost-per-order", "AMOUNT", help: "the cost per order placed by a recipient, such as a coupon's value"),
+                "cost-per-order", "AMOUNT",
+                help: "the cost of each recipient's order, beyond the margin lost to its discount"),
             input,
         ] + exportOptions, operands: "[NAME|add NAME LIST|set NAME|remove NAME|measure LIST FILE...]",
         operandCount: 0...10_000)
