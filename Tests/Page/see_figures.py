@@ -395,3 +395,12 @@ def own_the_demo_has_no_notes_that_need_a_real_shop(place: Place) -> None:
             page = visit.open("overview").page
             expect(page.locator(".coming").count() == count, f"{state}: the promise of a comparison is wrong")
             expect(page.locator(".lead:has-text('guest')").count() == count, f"{state}: the note on guests is wrong")
+
+
+def own_a_restated_churn_rate_says_why_it_differs(place: Place) -> None:
+    """rfmd explore applies grace periods to the same orders, so its churn rate may move the other way."""
+    with Visit(place) as visit:
+        alter(visit, "overview", lambda x: [ladder.update(restated=True) for ladder in x["ladders"]])
+        visit.open("overview", ".tier-shares").page.locator(".about summary").click()
+        expect_text(visit, ".about", "without a grace period", "rfmd explore")
+        visit.page.unroute_all(behavior="ignoreErrors")
