@@ -40,6 +40,23 @@ import Testing
         #expect(try expectedDays(age: 40, ["period": "month"]).isEmpty)
     }
 
+    @Test(arguments: [false, true]) func onlyARealShopAwaitsDaysAndMayHaveGuests(isDemo: Bool) throws {
+        let rungs: [LadderSource.Rung] = [
+            .init(name: "best", rule: "orders(60d) >= 1"), .init(name: "lost", rule: nil),
+        ]
+        let shop = try TestShop(
+            ["a": TestShop.regular(40, gap: 1, silence: 1, amount: 10)],
+            ladders: [LadderSource(name: "tier", rungs: rungs)])
+        let store = try HistoryStore(Database.inMemory, .init(days: 400, bytes: 1 << 30))
+        shop.cockpit.history = HistoryQueries(store, nil) { Issue.record("\($0)") }
+        if isDemo { shop.cockpit.reconfigure { $0.source = .demo } }
+        let overview = try shop.json("/v1/overview", [:])
+        let days: [String] = overview.objects("kpis").compactMap { $0.string("expected_on") }
+        let statement: String? = isDemo ? nil : "unknown"
+        #expect(days.isEmpty == isDemo)
+        #expect(overview.object("guests").string("statement") == statement)
+    }
+
     @Test func theChurnRateComesAfterTwoPeriods() throws {
         #expect(try expectedDays(age: 10, isLost: true)["churn_rate"] == "2026-04-16")
         #expect(try expectedDays(age: 10)["churn_rate"] == nil)

@@ -47,7 +47,7 @@ extension Cockpit {
     func dailyAggregates(_ request: HTTPRequest, needsMoves: Bool = true) throws(Problem) -> DailyAggregates {
         let shop = try aggregatesCache.current()
         var daily = try readHistory { () throws(DatabaseFailure) in try DailyAggregates(shop, history) }
-        if case .demo = options.source { daily.opensWithFirstOrder = true }
+        if case .demo = options.source { daily.isSimulated = true }
         guard let selection = try selection(request, of: shop) else { return daily }
         let past = needsMoves ? try history(of: selection) : nil
         return try readHistory { () throws(DatabaseFailure) in try daily.filtered(selection, past) }

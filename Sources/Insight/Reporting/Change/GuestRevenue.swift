@@ -39,7 +39,7 @@ package struct GuestRevenue: Sendable {
         let hasOnlyFiles = aggregates.days.hasArchive || aggregates.ordersKnownUntil != nil
         let firstDay = sales.keys.min().map(zone.day) ?? .max
         func isComplete(_ days: DayRange) -> Bool {
-            hasOnlyFiles && firstDay <= max(days.lowerBound, aggregates.days.opening)
+            daily.isSimulated || hasOnlyFiles && firstDay <= max(days.lowerBound, aggregates.days.opening)
         }
         let (now, before) = (sum(periods.days), sum(periods.earlier))
         self.periods = periods

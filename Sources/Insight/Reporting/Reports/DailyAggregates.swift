@@ -17,8 +17,8 @@ package struct DailyAggregates {
     private(set) var firstRungCountDay: Int64?
     /// The first day for which any shop-wide value is known.
     package private(set) var firstDay: Int64
-    /// Whether the shop is known to have opened with its first order, so that no window lacks earlier ones.
-    package var opensWithFirstOrder = false
+    /// Whether this is the demo's shop. It opened with its first order, has no guests, and keeps nothing for a later day.
+    package var isSimulated = false
     /// Contains `old_orders` if the filter leaves out revenue that is only in the history. Otherwise it is empty.
     package private(set) var omittedOrders: [ReportFilter.Omission] = []
     /// The ladders whose counts all come from their archive, so that no comparison mixes two bases.
@@ -52,7 +52,7 @@ package struct DailyAggregates {
     {
         var daily = try DailyAggregates(selection, nil)
         (daily.firstDay, daily.selection) = (firstDay, past)
-        daily.opensWithFirstOrder = opensWithFirstOrder
+        daily.isSimulated = isSimulated
         daily.firstRungCountDay = try selection.ladders.indices.first.flatMap(daily.firstCountedDay)
         if firstRevenueDay < daily.firstRevenueDay { daily.omittedOrders = [.oldOrders] }
         return daily
@@ -183,7 +183,7 @@ package struct DailyAggregates {
 
     /// Returns true if a window of this many days that ends on `day` may lack orders from before the first known one.
     package func isFilling(window: Int64, on day: Int64) -> Bool {
-        !opensWithFirstOrder && day - window + 1 < aggregates.days.opening
+        !isSimulated && day - window + 1 < aggregates.days.opening
     }
 
     /// Returns true if a comparison with a day's rung counts would mostly measure how much data there is. Either a window

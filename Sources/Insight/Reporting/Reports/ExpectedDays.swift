@@ -64,7 +64,9 @@ struct ExpectedDays {
     private func firstDay(when isKnown: (DayRange, DayRange) throws(DatabaseFailure) -> Bool) throws(DatabaseFailure)
         -> Int64?
     {
-        guard period.isCurrent, daily.history != nil, !aggregates.days.hasArchive else { return nil }
+        guard period.isCurrent, daily.history != nil, !aggregates.days.hasArchive, !daily.isSimulated else {
+            return nil
+        }
         for wait in 0...ExpectedDays.maxWait {
             guard let later = movedPeriod(by: wait) else { return nil }
             if try isKnown(later.days, later.days(comparedBy: comparison)) {
