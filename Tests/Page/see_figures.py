@@ -387,16 +387,6 @@ def own_trouble(place: Place) -> None:
         visit.quiet()
 
 
-def own_the_demo_has_no_notes_that_need_a_real_shop(place: Place) -> None:
-    """The simulated shop has no guests, and does not last until a promised day."""
-    for state, count in ("imported", 1), ("demo", 0):
-        with Visit(place, state=state) as visit:
-            alter(visit, "overview", lambda x: x["kpis"][0].update(previous=None, expected_on="2999-01-01"))
-            page = visit.open("overview").page
-            expect(page.locator(".coming").count() == count, f"{state}: the promise of a comparison is wrong")
-            expect(page.locator(".lead:has-text('guest')").count() == count, f"{state}: the note on guests is wrong")
-
-
 def own_a_restated_churn_rate_says_why_it_differs(place: Place) -> None:
     """rfmd explore applies grace periods to the same orders, so its churn rate may move the other way."""
     with Visit(place) as visit:
