@@ -124,8 +124,7 @@ function figures(x, q) {
     'section',
     { 'aria-label': t('kpis') },
     shown.length > 0 && h('div', { class: 'card figures' }, shown.map(figure)),
-    // The demo keeps nothing, so it promises nothing for a later day.
-    !x.reconstruction?.running && !isDemo() && comingNote(offered, undatedWait(x, was === 'was.year')),
+    !x.reconstruction?.running && comingNote(offered, undatedWait(x, was === 'was.year')),
   );
 }
 
@@ -136,8 +135,7 @@ function headline(x) {
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: duringPeriod(x.period) });
   const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : lengthsSentence(x),
-    // Every order of the simulated shop has a customer.
-    guests = !isDemo() && guestsSentence(x.guests),
+    guests = guestsSentence(x.guests),
     // The first tile has the revenue. It is repeated only as the start of a sentence on the guests' amount.
     lead = [verdict, shift && x.guests?.revenue > 0 && revenue, guests].filter(Boolean);
   return [shift ?? revenue, lead.length > 0 && lead.join(' ')];
@@ -268,7 +266,7 @@ function trendParts({ ladder, points, versions, reconstruction, restated }) {
     notes: [
       originDetails(reconstruction, origins),
       former && t('trend.former.basis', { day: dated(former.day) }),
-      !isDemo() && beginsWithData(reconstruction, known[0]) && t('trend.start'),
+      beginsWithData(reconstruction, known[0]) && t('trend.start'),
       h('h2', {}, title),
       h(
         'div',
