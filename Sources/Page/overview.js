@@ -27,7 +27,7 @@ import { amount, trend, ring } from './charts.js';
 import { isOpen, reason } from './follow-up.js';
 import { problemNotice, stopWords } from './operations.js';
 import { comparisons, dayCount, during, duringPeriod, fitsYear, period, periodName, periodControl, periodDates } from './periods.js';
-import { beginsWithData, originDetails, originOf, originTag, runningNotice } from './reconstruction.js';
+import { beginsWithData, originDetails, originOf, originTag, replayNotice } from './reconstruction.js';
 import { changeShare, guestsSentence, lengthsSentence, moversCard, revenueCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
@@ -223,7 +223,7 @@ function alerts(x, q) {
 
 const ways = ladder => ordered(ladder.name).flatMap(name => ladder.rungs.filter(r => r.rung === name));
 
-function tierShares(ladder, x, trendEnd) {
+function tierShares(ladder, x, trendEnd, isTrendShort) {
   const end = sizes(ladder, x, trendEnd),
     people = sum(end.rows, 'count'),
     title = t('ring');
@@ -242,6 +242,7 @@ function tierShares(ladder, x, trendEnd) {
     ring(ladder.name, end.rows),
     plainTable(title, columns, end.rows),
     (end.hasBoth || end.isByRule) && footnote(t('restated')),
+    isTrendShort && footnote(t('trend.short')),
   );
 }
 
@@ -336,6 +337,8 @@ export default {
     const [first, second] = headline(x),
       [main] = x.ladders,
       { chart, notes, trendEnd } = x.trend ? trendParts(x.trend) : {},
+      replay = replayNotice(x.reconstruction) ?? replayNotice(x.trend?.reconstruction),
+      isTrendShort = x.trend && !chart && !replay,
       isCompared = x.kpis.some(hasComparison) || x.ladders.some(ladder => sizes(ladder, x).isCompared),
       calls = x.callsLeft > 0 && h('a', { href: href('follow-up') }, icon('follow-up', 14), t('now.start'));
     return h(
@@ -347,13 +350,13 @@ export default {
       doubtNotice(x.lastUpload),
       knownOrdersNotice(x),
       periodDates(isCompared ? x : { period: x.period }),
-      runningNotice(x.reconstruction) ?? runningNotice(x.trend?.reconstruction),
+      replay,
       figures(x, q),
       revenueCard(x),
       moversCard(x, q),
       x.alerts.length ? alerts(x, q) : null,
       calls && queue(x),
-      h('div', { class: 'columns half' }, main && tierShares(main, x, trendEnd), chart),
+      h('div', { class: 'columns half' }, main && tierShares(main, x, trendEnd, isTrendShort), chart),
       about(nonBuyersNote(x), shiftNotes(x.change), meanings(x), notes),
     );
   },

@@ -1,8 +1,8 @@
 // Marks and explains the days that rfmd did not record, but computed from the orders.
-import { h, t, icon, dated, DAY, footnote } from './ui.js';
+import { h, t, icon, caution, dated, DAY, footnote } from './ui.js';
 
 /**
- * @typedef {{running: boolean, from: ?string, until: ?string,
+ * @typedef {{running: boolean, failed?: boolean, from: ?string, until: ?string,
  *   estimates: {reason: string, until: string}[]}} Reconstruction
  * @typedef {'reconstructed' | 'estimated' | null} Origin How a figure came about. It is null for a recorded one.
  */
@@ -47,5 +47,7 @@ export function originDetails(reconstruction, origins) {
 }
 
 /** @type {(reconstruction: ?Reconstruction) => ?HTMLElement} */
-export const runningNotice = reconstruction =>
-  reconstruction?.running ? h('p', { class: 'working' }, icon('wait'), t('origin.running')) : null;
+export function replayNotice(reconstruction) {
+  if (reconstruction?.running) return h('p', { class: 'working' }, icon('wait'), t('origin.running'));
+  return reconstruction?.failed ? caution(t('origin.failed')) : null;
+}

@@ -33,7 +33,7 @@ import { pendingMoves, otherLadder } from './delays.js';
 import { mayManage } from './edits.js';
 import { dateRange, duringPeriod, period, periodName, periodControl, periodDates } from './periods.js';
 import { hasOnlyProspects, nonBuyersNote } from './prospects.js';
-import { bounds, originDetails, originOn, originTag, runningNotice } from './reconstruction.js';
+import { bounds, originDetails, originOn, originTag, replayNotice } from './reconstruction.js';
 
 const to = (link, words) => (link ? h('a', { href: link }, words) : words);
 
@@ -241,7 +241,7 @@ export default {
       { class: 'stack' },
       heading(first, second, rulesLink(x)),
       h('div', { class: 'subhead' }, periodDates(x), !isMain && kinds),
-      runningNotice(x.reconstruction),
+      replayNotice(x.reconstruction),
       rungs(x, days),
       sections({
         matrix: [

@@ -5,14 +5,15 @@ import Codec
 import Engine
 import Foundation
 import HTTPServer
-import History
 import Model
 import Rules
 import ShopSupport
+import Synchronization
 import TestSupport
 import Testing
 
 @testable import Cockpit
+@testable import History
 @testable import Reporting
 
 @Suite struct ReconstructionTests {
@@ -94,6 +95,22 @@ import Testing
         let realTime = try Shop(grace: grace)
         realTime.receive(events, atOnce: false, until: (day + 1) * Self.day - 1)
         return realTime.counts
+    }
+
+    @Test func aFailedReconstructionIsReportedUntilOneSucceeds() throws {
+        let shop = try Shop()
+        func execute(_ sql: String) throws {
+            try shop.store.state.withLock { state throws(DatabaseFailure) in try state.database.execute(sql) }
+        }
+        shop.receive(orders(days: 60, customers: 0..<10), atOnce: true)
+        try execute("CREATE TRIGGER broken BEFORE INSERT ON facts BEGIN SELECT RAISE(ABORT, 'broken'); END")
+        let history = HistoryQueries(shop.store, nil) { _ in }
+        for _ in 0..<2 { shop.cockpit.reconstructor.check(history) }
+        try execute("DROP TRIGGER broken")
+        #expect(try shop.json("/v1/changes").object("reconstruction")["failed"] as? Bool == true)
+        shop.reconstruct()
+        let past = try shop.json("/v1/changes").object("reconstruction")
+        #expect(past["failed"] == nil && past.string("until") == "2026-02-24")
     }
 
     #if SLOW_TESTS

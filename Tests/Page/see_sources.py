@@ -302,3 +302,19 @@ def own_ten_days_of_files(place: Place) -> None:
         expect("compared with" not in visit.text(".period-dates"), "an empty comparison is named")
         expect(not visit.page.locator(".coming").count(), "a comparison is promised")
         visit.quiet()
+
+
+def own_a_missing_trend_is_explained(place: Place) -> None:
+    """A young shop has too few weeks for a trend. A failed replay is not blamed on the shop's age."""
+    past = {"running": False, "failed": False, "from": None, "until": None, "estimates": []}
+    with Visit(place) as visit:
+        alter(visit, "trend", lambda answer: answer.update(points=answer["points"][-1:], reconstruction=past))
+        expect_text(visit.open("overview", ".tier-shares"), ".tier-shares", "trend needs a longer history")
+        visit.picture("overview-without-trend")
+        past["failed"] = True
+        visit.page.reload()
+        visit.page.wait_for_selector(".tier-shares")
+        expect_text(visit, "main", "could not work out")
+        expect("longer history" not in visit.text("main"), "the shop's age is blamed for a failure")
+        visit.picture("overview-failed-replay")
+        visit.page.unroute_all(behavior="ignoreErrors")

@@ -12,11 +12,12 @@ extension Cockpit {
     func reconstructedPast(_ sources: [RungSource] = []) throws(Problem) -> ReconstructedPast {
         // Read the flag before reading the store. Otherwise a reconstruction that finishes between the two reads would
         // be reported as neither running nor stored.
-        let isAwaited = history != nil && sources.contains { $0.log == nil } && !restater.hasFailed
-        let isRunning = reconstructor.isRunning || isAwaited
+        let lacksRestatement = history != nil && sources.contains { $0.log == nil }
+        let isRunning = reconstructor.isRunning || lacksRestatement && !restater.hasFailed
+        let hasFailed = !isRunning && (lacksRestatement || reconstructor.hasFailed)
         let log = sources.first?.log ?? history
         return ReconstructedPast(
-            isRunning: isRunning,
+            isRunning: isRunning, hasFailed: hasFailed,
             stored: try readHistory { () throws(DatabaseFailure) in try log?.store.reconstruction() })
     }
 

@@ -4,18 +4,21 @@ import Model
 
 package struct ReconstructedPast {
     package let isRunning: Bool
+    /// Whether figures are missing because the last replay failed.
+    private let hasFailed: Bool
     package let stored: Reconstruction?
 
-    package init(isRunning: Bool, stored: Reconstruction?) {
-        (self.isRunning, self.stored) = (isRunning, stored)
+    package init(isRunning: Bool, hasFailed: Bool = false, stored: Reconstruction?) {
+        (self.isRunning, self.hasFailed, self.stored) = (isRunning, hasFailed, stored)
     }
 
     package func write(to json: JSONWriter) {
         // A reconstruction has no days if all of its orders are from the first recorded day.
         let past = stored.flatMap { $0.firstDay <= $0.lastDay ? $0 : nil }
-        guard isRunning || past != nil else { return json.string("reconstruction", nil) }
+        guard isRunning || hasFailed || past != nil else { return json.string("reconstruction", nil) }
         json.object("reconstruction") {
             json.bool("running", isRunning)
+            if hasFailed { json.bool("failed", true) }
             json.string("from", past.map { dayText($0.firstDay) })
             json.string("until", past.map { dayText($0.lastDay) })
             json.array("estimates") {

@@ -20,6 +20,7 @@ package final class Reconstructor: Sendable {
         /// The latest value of `orders`, and the last day that it covers.
         var counted: (lastDay: Int64, orders: Int64)?
         var isRunning = false
+        var hasFailed = false
     }
 
     private let shards: AllShards
@@ -37,6 +38,8 @@ package final class Reconstructor: Sendable {
 
     /// Whether a reconstruction is running or is waiting for an import to finish.
     package var isRunning: Bool { state.withLock { $0.isRunning } }
+
+    package var hasFailed: Bool { state.withLock { $0.hasFailed } }
 
     package func checkInBackground(_ history: HistoryQueries) {
         guard shards.followed.isCaughtUp(within: 5_000) || shards.followed.haveAppliedJournal else { return }
@@ -57,11 +60,12 @@ package final class Reconstructor: Sendable {
     /// next check, in ms.
     @discardableResult
     package func check(_ history: HistoryQueries) -> Int64 {
+        state.withLock { $0.hasFailed = false }
         do throws(Problem) { return try reconstructIfDue(history) } catch {
             // The replication threads already report unavailable shards, and the reconstruction restarts once the
             // shards are back.
             if error.status == 503 { return Reconstructor.minPause }
-            state.withLock { $0.isRunning = false }
+            state.withLock { ($0.isRunning, $0.hasFailed) = (false, true) }
             history.reportProblem("the past cannot be reconstructed: \(error.detail ?? error.title)")
             return 600_000
         }
