@@ -121,8 +121,8 @@ let package = Package(
         library(
             "Deliver/Delivery",
             [
-                "Model", "Rules", "Codec", "SQLite", "Threads", "HTTPClient", "SQLClient", "Intake", "Webhooks",
-                "Worker", "Feed",
+                "Model", "Rules", "Codec", "Assets", "SQLite", "Threads", "HTTPClient", "SQLClient", "Intake",
+                "Webhooks", "Worker", "Feed",
             ]),
 
         // Insight: answers questions about customers.

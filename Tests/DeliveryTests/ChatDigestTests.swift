@@ -45,6 +45,14 @@ private typealias S = ChatSamples
         #expect(try S.text(day) == expected)
     }
 
+    @Test func aProblemIsNamedInTheChatsLanguage() throws {
+        let raised = S.alert("problem", "raised", #""problem":"backup_failed""#)
+        let resolved = S.alert("problem", "resolved", #""problem":"backup_failed""#)
+        #expect(try S.text([raised]).contains("rfmd needs attention: The last backup failed. Operations"))
+        #expect(try S.text([raised], .zh).contains("rfmd 需要处理：上一次备份失败了。处理方法"))
+        #expect(try S.text([resolved], .zh).contains("已解除：上一次备份失败了。"))
+    }
+
     @Test func chinese() throws {
         let expected = """
             rfmd：客户动态

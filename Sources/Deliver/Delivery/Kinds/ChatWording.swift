@@ -1,5 +1,7 @@
 // The phrases of a chat digest (a message that summarises events) in English and Chinese. They use the same terms as
 // rfmd's dashboard, the cockpit.
+import Assets
+import Intake
 import Model
 import Webhooks
 
@@ -38,8 +40,7 @@ struct ChatWording {
         let region = event.stringField("region")?.chatID ?? ""
         let input =
             event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("the shop", "店铺")
-        // The problem's own text names paths on the server, which a chat has no use for.
-        let problem = event.stringField("problem")?.replacing("_", with: " ").chatLabel ?? ""
+        let problem = event.stringField("problem").map { sentence(onProblem: $0) } ?? ""
         if event.kind == .alertResolved {
             let subject =
                 switch name {
@@ -86,8 +87,8 @@ struct ChatWording {
             case "clicks_stopped": pick("No clicks from \(input) for \(value) hours", "已有 \(value) 小时没有收到\(input)的点击")
             case "problem":
                 pick(
-                    "rfmd needs attention: \(problem). Operations in the cockpit says what to do",
-                    "rfmd 需要处理：\(problem)。处理方法见驾驶舱的“运行”页")
+                    "rfmd needs attention: \(problem) Operations in the cockpit says what to do.",
+                    "rfmd 需要处理：\(problem)处理方法见驾驶舱的“运行”页。")
             default: name.chatLabel + colon + value
             }
         guard let usual = event.numberField("usual") else { return text }
@@ -136,6 +137,16 @@ struct ChatWording {
 
     private func rung(_ name: String?, of ladder: String) -> String {
         name.map { (destination.rungLabels[ladder]?[$0] ?? $0).chatLabel } ?? pick("the best tier", "最高分层")
+    }
+
+    /// Returns the page's words for a kind of problem. The problem's own text is English, and names paths on the server.
+    private func sentence(onProblem kind: String) -> String {
+        let catalog: [UInt8] = Assets.file(pick("Page/en.json", "Page/zh-CN.json")) ?? []
+        let unknown = kind.replacing("_", with: " ").chatLabel + pick(".", "。")
+        let found = Document.reading(catalog) { root -> String in
+            root.children.first(where: { $0.memberName == "trouble.\(kind)" })?.asText ?? unknown
+        }
+        return found ?? unknown
     }
 
     private func warning(_ name: String) -> String {
