@@ -141,7 +141,8 @@ let package = Package(
             ], assets: ["openapi.json"]),
 
         // Config: reads the configuration file, and compiles it.
-        library("Config/Settings", ["CYAML", "Model", "Assets"], cold, assets: ["Formats", "Mappings", "Presets"]),
+        library(
+            "Config/Settings", ["CYAML", "Model", "Assets", "TextIO"], cold, assets: ["Formats", "Mappings", "Presets"]),
         library(
             "Config/Config",
             [

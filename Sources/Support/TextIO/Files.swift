@@ -1,13 +1,33 @@
-// Reads small files and folders.
+// Reads small files and folders, and finds those that were installed with rfmd.
 import Glibc
 
 package enum Files {
-    /// Reads up to 16 KiB of a file. The size is fixed because files in /proc and /sys report a size of 0.
-    package static func contents(of path: String) -> String? {
+    /// Reads a file to its end, or until it has more than `limit` bytes. On failure, returns nil and sets `errno`.
+    package static func bytes(of path: String, stoppingAfter limit: Int = .max) -> [UInt8]? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: 16_384)
-        return String(decoding: bytes[..<fread(&bytes, 1, bytes.count, file)], as: UTF8.self)
+        var bytes: [UInt8] = []
+        // Files in /proc and /sys report a size of 0, so only reading finds the end.
+        var chunk = [UInt8](repeating: 0, count: 65_536)
+        while bytes.count <= limit {
+            let bytesRead = fread(&chunk, 1, chunk.count, file)
+            if bytesRead == 0 { return ferror(file) == 0 ? bytes : nil }
+            bytes += chunk[..<bytesRead]
+        }
+        return bytes
+    }
+
+    /// Reads a text of up to about 1 MiB.
+    package static func contents(of path: String) -> String? {
+        bytes(of: path, stoppingAfter: 1 << 20).map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    package static var executable: String { resolvedPath("/proc/self/exe") ?? "" }
+
+    /// Returns PREFIX/share/rfmd for PREFIX/bin/rfmd.
+    package static func sharedFolder(ofExecutable path: String) -> String {
+        let prefix: [String] = path.split(separator: "/").dropLast(2).map { "/\($0)" }
+        return prefix.joined() + "/share/rfmd"
     }
 
     /// Returns the names of a folder's entries, or nil if it cannot be opened.

@@ -112,8 +112,6 @@ enum InitCommand {
 
     /// Returns the path of the JSON Schema that was installed with this executable, if there is one.
     private static func installedSchema() -> String? {
-        resolvedPath("/proc/self/exe").flatMap {
-            resolvedPath("\(NewConfigurationFile.split($0).folder)../share/rfmd/\(ConfigurationSchema.fileName)")
-        }
+        resolvedPath("\(Files.sharedFolder(ofExecutable: Files.executable))/\(ConfigurationSchema.fileName)")
     }
 }

@@ -2,6 +2,7 @@
 import Glibc
 import Model
 import Synchronization
+import TextIO
 
 package enum SettingsLoader {
     package static func contents(of path: String) throws(SettingsProblems) -> [UInt8] {
@@ -19,16 +20,7 @@ package enum SettingsLoader {
 
     private static func readFile(_ path: String) -> [UInt8]? {
         if let text = ConfigurationFiles.inherited.withLock({ $0.texts[path] }) { return text }
-        guard let file = fopen(path, "re") else { return nil }
-        defer { fclose(file) }
-        var bytes: [UInt8] = []
-        var chunk = [UInt8](repeating: 0, count: 65_536)
-        while bytes.count <= Limits.configurationBytes {
-            let bytesRead = fread(&chunk, 1, chunk.count, file)
-            if bytesRead == 0 { return ferror(file) == 0 ? bytes : nil }
-            bytes += chunk[..<bytesRead]
-        }
-        return bytes
+        return Files.bytes(of: path, stoppingAfter: Limits.configurationBytes)
     }
 
     /// `check` adds the problems that only other modules can detect, so that all problems are reported together. It is

@@ -5,7 +5,7 @@ import TextIO
 
 /// The folder is listed once, and a request is only looked up in that list. So no request can name any other file.
 struct ManualFiles: Sendable {
-    static let installed = ManualFiles(executable: resolvedPath("/proc/self/exe") ?? "")
+    static let installed = ManualFiles(executable: Files.executable)
 
     private static let root = "/manual/"
     private static let advice = """
@@ -28,7 +28,7 @@ struct ManualFiles: Sendable {
         if parents.last != "/bin", let build = parents.lastIndex(of: "/.build") {
             return parents[...build].joined() + "/manual"
         }
-        return parents.dropLast().joined() + "/share/rfmd/manual"
+        return Files.sharedFolder(ofExecutable: path) + "/manual"
     }
 
     /// Leaves out hidden files and symbolic links.
@@ -55,21 +55,10 @@ struct ManualFiles: Sendable {
             return HTTPResponse(302, "", headers: headers)
         }
         let address = path.hasSuffix("/") ? "\(path)index.html" : path
-        guard let file = files[address], let bytes = ManualFiles.read(file) else {
+        guard let file = files[address], let bytes = Files.bytes(of: file) else {
             return HTTPResponse(404, "The manual has no such page.\n", headers: headers)
         }
         let type = PageFiles.contentType(of: address) ?? "text/plain; charset=utf-8"
         return HTTPResponse(200, .whole(bytes), type: type, headers: headers)
-    }
-
-    private static func read(_ path: String) -> [UInt8]? {
-        guard let file = fopen(path, "re") else { return nil }
-        defer { fclose(file) }
-        var status = stat()
-        guard fstat(fileno(file), &status) == 0 else { return nil }
-        let size = Int(status.st_size)
-        var bytes = [UInt8](repeating: 0, count: size)
-        let count = Int(fread(&bytes, 1, numericCast(size), file))
-        return count == size ? bytes : nil
     }
 }
