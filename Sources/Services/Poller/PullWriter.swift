@@ -25,8 +25,7 @@ final class PullWriter {
     private let input: TopicPartition
     private let maxRecordBytes: Int
     private let store: PulledOrderStore
-    private let erased: ErasedOrders?
-    private let mapper: RecordMapper
+    private let probe: OrderProbe
     private let producer: any PlainSink
     private let reader: any TopicReader
     private let keyPrefix = Array("pull-\(UInt64.random(in: 0 ... .max))-".utf8)
@@ -52,8 +51,7 @@ final class PullWriter {
         (self.source, self.findsDeletions, self.store) = (source, findsDeletions, store)
         (self.ports, self.session) = (ports, session)
         input = TopicPartition(topic: topic, partition: 0)
-        erased = ErasedOrders(plan.mapping, configuration)
-        mapper = RecordMapper(plan.mapping, owners: UnknownOwners())
+        probe = OrderProbe(plan.mapping, configuration)
         let topicSettings = try inLog(ports.brokers.admin().configuration(of: topic))
         maxRecordBytes = Int(topicSettings["max.message.bytes"] ?? "") ?? 1 << 20
         // Kafka applies the topic's limit to whole batches too.
@@ -75,9 +73,9 @@ final class PullWriter {
     private func checkIDs(_ plan: PullPlan) throws(PullFailure) {
         try store.checkIDs(of: plan.mapping, isRecounted: mark == PullMark())
         if findsDeletions { return }
-        if let erased { try inLog(erased.refresh(reader)) }
+        try inLog(probe.refreshErasures(reader))
         try store.checkIDs(of: source, fingerprint: plan.fingerprint) {
-            erased?.mayInclude($0.value, of: input.topic, readAt: ports.clock.now()) != true
+            !probe.mayBeErased($0.value, readAt: ports.clock.now())
         }
     }
 
@@ -115,7 +113,7 @@ final class PullWriter {
     /// Writes one batch, and returns the number of records. The file is committed first. Otherwise an edit that is
     /// written just before a kill, and then reverted, would look unchanged and stay wrong for ever.
     func write(_ orders: [PulledOrder], _ reading: Reading) throws(PullFailure) -> Int {
-        if let erased { try inLog(erased.refresh(reader)) }
+        try inLog(probe.refreshErasures(reader))
         var records: [Record] = []
         try store.database.transaction(failingWith: PullFailure.init) { () throws(PullFailure) in
             for order in orders {
@@ -146,7 +144,9 @@ final class PullWriter {
         }
         if row?.seen == reading.id { throw .repeated(order.id) }
         // The reread that confirms this history writes the order, and one dead letter is enough.
-        if reading.purpose == .history && mark.passEndedAt == 0 && row != nil && isRejected(order, reading) {
+        if reading.purpose == .history && mark.passEndedAt == 0 && row != nil,
+            probe.isRejected(order.value, readAt: reading.time)
+        {
             return nil
         }
         let treatment = reading.treatment(of: order, row, cursor: mark.cursor)
@@ -160,14 +160,6 @@ final class PullWriter {
         return (order.value, dates.header, treatment == .backfill, reading.isReread(of: order, mark))
     }
 
-    private func isRejected(_ order: PulledOrder, _ reading: Reading) -> Bool {
-        order.value.withUnsafeBytes { value in
-            let record = SourceRecord(
-                topic: input.topic, partition: 0, offset: 0, timestamp: reading.time, key: nil, value: value)
-            return if case .rejected = mapper.read(record) { true } else { false }
-        }
-    }
-
     private func mayWrite(_ order: PulledOrder, _ reading: Reading) -> Bool {
         if reading.purpose == .removal { return true }
         if order.value.count > maxRecordBytes - Self.overheadBytes {
@@ -175,7 +167,7 @@ final class PullWriter {
                 .pullOrderSkipped, "an order is too large", [("topic", input.topic), ("order", order.id)])
             return false
         }
-        return erased?.mayInclude(order.value, of: input.topic, readAt: reading.time) != true
+        return !probe.mayBeErased(order.value, readAt: reading.time)
     }
 
     private func send(_ record: Record) throws(TransportFailure) {
