@@ -153,9 +153,8 @@ final class SourcePoller {
     private func lookUpOverridden(_ order: PulledOrderStore.Order, _ writer: PullWriter) {
         guard let source = writer.source as? any DeletingSource else { return }
         do throws(PullFailure) {
-            let time = try time(at: source)
-            let found = try source.lookUp(order.id, placedAt: order.placedAt)
-            _ = try writer.write([found.order], Reading(purpose: found.isRemoval ? .removal : .lookUp, time: time))
+            let (found, reading) = try lookUp(order, in: source, at: time(at: source))
+            _ = try writer.write([found], reading)
         } catch {
             self.writer = nil
             // The order is tried again after the next poll, which one broken order must not delay.
@@ -198,13 +197,13 @@ final class SourcePoller {
             return try finishPass(.reread, writer)
         }
         let time = try time(at: source)
-        let found: (order: PulledOrder, isRemoval: Bool)
-        do { found = try source.lookUp(missing.id, placedAt: missing.placedAt) } catch {
+        let found: (order: PulledOrder, reading: Reading)
+        do { found = try lookUp(missing, in: source, at: time) } catch {
             // One broken order must not stop all rereads.
             if error.retryAfter == nil { lookedUpTo = missing.id }
             throw error
         }
-        try write([found.order], Reading(purpose: found.isRemoval ? .removal : .lookUp, time: time), writer)
+        try write([found.order], found.reading, writer)
         lookedUpTo = missing.id
     }
 
@@ -230,6 +229,13 @@ final class SourcePoller {
     private func time(at source: any PullSource) throws(PullFailure) -> Int64 {
         // In a mark, 0 means never.
         max(1, min(try source.now(), clock.unconfirmedNow()))
+    }
+
+    private func lookUp(_ order: PulledOrderStore.Order, in source: any DeletingSource, at time: Int64)
+        throws(PullFailure) -> (order: PulledOrder, reading: Reading)
+    {
+        let found = try source.lookUp(order.id, placedAt: order.placedAt)
+        return (found.order, Reading(purpose: found.isRemoval ? .removal : .lookUp, time: time))
     }
 
     /// Writes one part in batches, and returns the position of the next part.
