@@ -41,6 +41,9 @@ extension SourceMapping {
 
     package var readsKey: Bool { usedPaths.readsKey }
 
+    /// The lowercase names of the top-level members that the mapping reads.
+    package var usedMembers: [String] { (eventPaths + usedPaths.all).compactMap { $0.firstName?.text.lowercased() } }
+
     /// The lowercase names of the headers that the mapping reads.
     package var usedHeaders: Set<String> {
         var names: Set<String> = []

@@ -1,6 +1,7 @@
 // Shows the first rows of a SQL source as rfmd understands them, and asks whether to add it.
 import Config
 import Import
+import Intake
 import Model
 import Pull
 import Settings
@@ -24,7 +25,7 @@ extension PullAddition {
         var lines = rows.isEmpty ? ["The query returns no rows yet."] : table(of: rows, preview.reports, zone: zone)
         lines += preview.rejectionNotes(among: "first") + preview.skipNotes(among: "first")
         if source.endsWithLimit { lines.append("Remove the query's LIMIT, or rfmd will miss the orders beyond it.") }
-        if let note = noteOnUnread(columns, configuration.settings) { lines.append(note) }
+        if let note = noteOnUnread(columns, configuration) { lines.append(note) }
         lines += [
             "Times without a zone are read in \(zone.name)."
                 + (zone.name == "UTC" ? "" : " If the database stores UTC, add --set pull.zone=UTC."),
@@ -73,30 +74,10 @@ extension PullAddition {
         return ["The first rows, as rfmd understands them:"] + TextTable.lines([heading] + cells)
     }
 
-    private func noteOnUnread(_ columns: [String], _ settings: Settings) -> String? {
-        let intake = settings.inputs.first { $0.topic.value == topic }?.intake
-        let mappings = [intake?.format, intake?.inlineMapping].compactMap { $0 }
-        let names = mappings.flatMap(\.readPaths).compactMap { $0.value.split(separator: "/").first?.lowercased() }
-        let known = names.sorted() + settings.schema.attributes.map(\.name) + settings.schema.dimensions
+    private func noteOnUnread(_ columns: [String], _ configuration: Configuration) -> String? {
+        let known = configuration.sources.filter { $0.topic == topic }.flatMap(\.usedMembers).sorted()
         let unread = columns.filter { !known.contains($0) }.map { $0 + Spelling.hint($0, among: known) }
         return unread.isEmpty
             ? nil : "rfmd stores these columns, but does not read them: \(unread.joined(separator: ", "))."
-    }
-}
-
-extension MappingSettings {
-    /// The paths that the fields and the conditions read.
-    fileprivate var readPaths: [Located<String>] {
-        let sources = ([fields] + events.map(\.fields)).flatMap { $0.values.joined() }
-        let conditions = [events.flatMap(\.when), testConditions ?? [], backfillConditions ?? []].joined().joined()
-        var paths = conditions.flatMap(\.paths) + conditions.compactMap { $0.comparison?.path }
-        for source in sources {
-            switch source.origin {
-            case .at(let read), .join(let read): paths += read + source.grantee
-            case .sum(let terms, let factors): paths += terms + factors + source.deductions
-            case .constant, .customerOfOrder, .noCustomer: break
-            }
-        }
-        return paths + self.each + kindSelector + (deletionMarks ?? [])
     }
 }
