@@ -207,6 +207,11 @@ def switch_to_erase_after_retention(woo: PulledShop, **settings: object) -> None
 
 def start_and_expect_erasure(woo: PulledShop, email: str, dead_letters: int = 0) -> None:
     """Deletes the poller's file, so that a reread writes the old anonymised order together with the new request."""
+    woo.shop.start()
+    woo.await_poll()
+    woo.place("latest@example.org", 500)
+    woo.await_ledger()
+    woo.shop.stop()
     for path in list(woo.shop.data.glob(f"snapshots/.*-pull-{TOPIC}.db*")):
         path.unlink()
     woo.anonymise(email)
@@ -241,7 +246,7 @@ def test_a_record_from_before_the_switch_erases_nobody(shop: Shop) -> None:
     with PulledShop(shop, posts_storage=True) as woo:
         switch_to_erase_after_retention(woo, erasure=ERASURE)
         shop.rfmd("recount --from-scratch")
-        start_and_expect_erasure(woo, ANN)
+        start_and_expect_erasure(woo, ANN, dead_letters=1)
 
 
 # Actions

@@ -304,12 +304,13 @@ def pull_after_export(shop: Shop, kind: str, number_offset: int) -> None:
         shop.wait_for("the export", lambda: sum(count for count, _ in shop.totals().values()) == 40)
         woo.refund(ids[0], 300)
         woo.trash(ids[1])
-        for email in buyer(2), buyer(3):
-            woo.anonymise(email)
-            woo.exceptions[email] = None
         output = woo.add("--anonymised erase")
         expect_words(output, "Orders that you have imported count once")
         assert "recount" not in output
+        woo.check()
+        for email in buyer(2), buyer(3):
+            woo.anonymise(email)
+            woo.exceptions[email] = None
         woo.check()
 
 
