@@ -249,6 +249,81 @@ def test_a_record_from_before_the_switch_erases_nobody(shop: Shop) -> None:
         start_and_expect_erasure(woo, ANN, dead_letters=1)
 
 
+def expect_only_a_later_request_to_erase(woo: PulledShop) -> None:
+    """Ben's old order makes one dead letter, and Ann then asks to be erased."""
+    woo.exceptions[BEN] = (2, 1_400)
+    woo.check(dead_letters=1)
+    expect_words(woo.shop.rfmd("dlq list"), "retention period", "rfmd erase")
+    woo.anonymise(ANN)
+    woo.deliver(woo.webhooks[-1:])
+    woo.exceptions[ANN] = None
+    woo.check(dead_letters=1)
+
+
+def start_before_retention(woo: PulledShop, **options: object) -> int:
+    """Returns the older of Ben's two orders."""
+    old, *_ = (woo.place(email, 700, at=woo.ago(days)) for email, days in [(BEN, 90), (BEN, 9), (ANN, 8)])
+    woo.start(webhooks=True, erasure=ERASURE, **options)
+    woo.deliver(woo.webhooks)
+    woo.await_ledger()
+    return old
+
+
+def test_an_unseen_anonymisation_erases_nobody(shop: Shop) -> None:
+    with PulledShop(shop, posts_storage=True) as woo:
+        old = start_before_retention(woo)
+        woo.check()
+        shop.stop()
+        woo.edit(old, is_anonymised=True)
+        woo.input["anonymised_orders"] = "erase"
+        woo.pull["reread"] = "1s"
+        woo.start(webhooks=True)
+        woo.await_reread()
+        expect_only_a_later_request_to_erase(woo)
+
+
+def test_a_reload_with_erase_reads_the_history_again(shop: Shop) -> None:
+    with PulledShop(shop) as woo:
+        start_before_retention(woo)
+        woo.check()
+        woo.add("--anonymised erase")
+        shop.wait_for("the second history", lambda: shop.log.count("pass=history") == 2)
+        woo.check()
+        woo.anonymise(ANN)
+        woo.exceptions[ANN] = None
+        woo.check()
+
+
+def test_a_restore_erases_nobody_for_a_lost_anonymisation(shop: Shop) -> None:
+    """The backup cannot know whether the input has kept anonymised orders since."""
+    with PulledShop(shop) as woo:
+        woo.input["anonymised_orders"] = "erase"
+        old = start_before_retention(woo)
+        woo.check()
+        shop.rfmd(f"backup {shop.folder}/nightly")
+        shop.stop()
+        woo.edit(old, is_anonymised=True)
+        shop.data.rename(shop.folder / "lost")
+        shop.rfmd(f"restore {shop.folder}/nightly --exact --yes")
+        shop.start()
+        expect_only_a_later_request_to_erase(woo)
+
+
+def test_without_a_pull_only_a_later_order_erases(shop: Shop) -> None:
+    with PulledShop(shop) as woo:
+        woo.input["anonymised_orders"] = "erase"
+        old = start_before_retention(woo, pulls=False)
+        woo.place(CY, 700, at=woo.clock() + 1)
+        woo.deliver(woo.webhooks[-1:])
+        woo.await_ledger()
+        woo.edit(old, is_anonymised=True)
+        woo.anonymise(CY)
+        woo.deliver(woo.webhooks[-2:])
+        woo.exceptions = {BEN: (2, 1_400), CY: None}
+        woo.await_ledger()
+        shop.wait_for("the dead letter", lambda: woo.records("rfm.dead-letters"))
+
+
 # Actions
 
 

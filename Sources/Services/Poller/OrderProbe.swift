@@ -25,7 +25,8 @@ final class OrderProbe {
     func isRejected(_ value: [UInt8], readAt: Int64) -> Bool {
         map(value, readAt: readAt) { outcome -> Bool in
             guard case .rejected = outcome else { return false }
-            return true
+            // This mapper knows no owners. The intake must get every anonymised order of a history, to spare it.
+            return !mapper.hasReadErasure
         }
     }
 

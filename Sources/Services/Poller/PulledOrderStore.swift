@@ -77,9 +77,7 @@ final class PulledOrderStore {
             } else if batch > stored.batch {
                 try forgetDigests(afterBatch: stored.batch)
             }
-            if mark.source != stored.source {
-                (mark.hasHistory, mark.polledAt, mark.passBeganAt, mark.position) = (false, 0, 0, nil)
-            }
+            if mark.source != stored.source { mark.restartHistory() }
             let fingerprint = Int64(bitPattern: source)
             // Another shop would say of this shop's orders that they do not exist.
             if findsDeletions, try database.number("SELECT source FROM progress") != fingerprint {

@@ -62,7 +62,6 @@ struct TerminalAdditionCaller: AdditionCaller {
             """
             WooCommerce anonymises orders when a person asks to be erased, and also after a retention period if one is set under
             Settings > Accounts & Privacy. If you answer yes, rfmd erases the customer of each anonymised order, for good.
-            Answer no if a retention period has anonymised orders that rfmd knows only from an import or from webhooks.
 
             """)
         return terminal.agrees("Does your shop anonymise orders only on request?") ? "erase" : "keep"

@@ -1,8 +1,9 @@
-// Keeps `anonymised_orders: erase` from reaching back. An order that arrived anonymised before that switch is "spared": it
-// is an ordinary order in every later reading, because a retention period may have anonymised it.
+// Keeps `anonymised_orders: erase` from reaching back. An order does not say when it was anonymised, and before that switch a
+// retention period may have done it. It therefore erases only if it was still intact after the switch. Any other
+// anonymised order is "spared": it is an ordinary order in every later reading.
 //
-// Two kinds of notes are stored among the owners. The time of the switch covers a record that is read again, even if an
-// older release read it first. A note for each spared order covers its new copies, such as a pull's reread.
+// Two kinds of notes are stored among the owners: the time of the switch, and the spared orders. Whatever can lose some of
+// the latter must drop the former, so that the switch takes place again.
 import Codec
 
 extension RecordMapper {
@@ -12,8 +13,13 @@ extension RecordMapper {
     /// Returns true if the owners under this name are such notes. They must neither expire nor be lost in a recount.
     package static func holdsAnonymisedNotes(_ source: String) -> Bool { source.hasSuffix(notesSuffix) }
 
+    /// Returns true if the owners under this name are the times of the inputs' switches.
+    package static func holdsAnonymisedSwitches(_ source: String) -> Bool { source == notesSuffix }
+
     /// Notes since when this input erases, or that it does not. Without this call, as in a replay, it has always done so.
-    package func noteAnonymisedSwitch(now: Int64) {
+    /// Returns true if it begins now, in which case its pull must read the history again.
+    package func noteAnonymisedSwitch(now: Int64) -> Bool {
+        let begins = erasesForAnonymisedOrders && switchedAt == nil
         // A time from a clock that was ahead would otherwise spare true requests.
         let since = min(switchedAt ?? now, now)
         let nobody = anonymousOwner()
@@ -24,17 +30,32 @@ extension RecordMapper {
                 owners.replace(owner: nil, of: topic, source: Self.notesSuffix)
             }
         }
+        return begins
     }
 
-    /// Spares the current item's order if it is anonymised, and has arrived before the switch.
-    func spareEarlyAnonymisedOrder() {
-        guard matches(anyOf: mapping.anonymisedConditions), let order = statedOrderID else { return }
-        if erasesForAnonymisedOrders && view.record.originalTimestamp >= switchedAt ?? .min { return }
+    /// Spares the current item's order if it is anonymised, and the input keeps such orders.
+    func spareKeptAnonymisedOrder() {
+        if matches(anyOf: mapping.anonymisedConditions) && !erasesForAnonymisedOrders { spareOrder() }
+    }
+
+    /// True if the current item's order was placed after the switch, or a history since then has not spared it.
+    var wasIntactAfterSwitch: Bool {
+        guard let switchedAt else { return true }
+        if view.record.originalTimestamp < switchedAt { return false }
+        let placedAt: Int64? = rules.last(where: \.concernsOrder).flatMap { try? fields.time($0, .occurredAt) }
+        return hasPulledHistory || placedAt ?? .min >= switchedAt
+    }
+
+    func spareOrder() {
+        guard let order = statedOrderID else { return }
         let nobody = anonymousOwner()
         owners.replace(owner: fields.bytes(nobody), of: fields.bytes(order), source: sparedShop)
     }
 
     var isOrderSpared: Bool { statedOrderID.flatMap { owners.owner(of: fields.bytes($0), source: sparedShop) } != nil }
+
+    /// True if the record that was just read asks for an erasure, whatever became of it.
+    package var hasReadErasure: Bool { contents.contains { $0.kind == .erase } }
 
     private var sparedShop: String { mapping.shop + Self.notesSuffix }
 

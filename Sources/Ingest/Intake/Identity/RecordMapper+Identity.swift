@@ -42,6 +42,8 @@ extension RecordMapper {
     /// Returns the customer of an order whose record no longer names one. Returns nil if they have been erased already,
     /// or were never known.
     private func personToErase(of order: Range<Int>, _ rule: MappingRule) throws(Rejection) -> Range<Int>? {
+        let isDoubtful = rule.isForAnonymisedOrder && !wasIntactAfterSwitch
+        if isDoubtful { spareOrder() }
         let known =
             owner(of: order, isProvisional: false) ?? owner(of: order, isProvisional: true) ?? importedOwner(rule)
         if known == nil && isBackfill {
@@ -56,6 +58,13 @@ extension RecordMapper {
                 .missingField, field: Field.customerID.name,
                 expected:
                     "the customer of an order that rfmd does not remember: if rfmd knows this person, run 'rfmd erase'")
+        }
+        if isDoubtful {
+            throw Rejection(
+                .missingField, field: Field.customerID.name,
+                expected:
+                    "a request to erase, but a retention period may have anonymised this order: if its customer has asked to be erased, run 'rfmd erase'"
+            )
         }
         return known
     }

@@ -55,6 +55,8 @@ package final class RecordMapper {
     /// The router, which knows the erased customers. Their records are skipped, so that their ids never end up in
     /// `owners` or in a dead letter.
     package var router: CustomerRouter?
+    /// True once this input's pulled history and the poll after it have been mapped.
+    package var hasPulledHistory = false
     let json = ByteBuffer(capacity: 1_024)
     /// The events in `json`, with their portrait data added.
     private let jsonWithPortraits = ByteBuffer()
@@ -258,7 +260,7 @@ package final class RecordMapper {
 
     /// Maps the current item. Returns the reason if it was skipped, or nil if it produced an event.
     private func readEvent(_ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
-        spareEarlyAnonymisedOrder()
+        spareKeptAnonymisedOrder()
         guard let rule = matchingRule else { return .noMatchingRule }
         contents.append(
             (view.record.isLimitedToClicks ? .click : rule.rejection == nil ? rule.kind : .order, false, nil))

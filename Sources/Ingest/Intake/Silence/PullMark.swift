@@ -27,6 +27,9 @@ package struct PullMark: Equatable, Sendable {
 
     package init() {}
 
+    /// Makes the history due again. The cursor stays, so that the orders since the last poll are live.
+    package mutating func restartHistory() { (hasHistory, polledAt, passBeganAt, position) = (false, 0, 0, nil) }
+
     // MARK: Encoding (docs/development/formats/intake.md)
 
     package var text: String {

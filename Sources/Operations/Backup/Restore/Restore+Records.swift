@@ -166,6 +166,9 @@ extension Restore {
             var record = record
             switch record.intakeState {
             case nil, .group?, .placement?, .positions?, .readUntil?: return
+            // The input may have kept anonymised orders for a while since the backup.
+            case .owner(let source, _, _, _)? where RecordMapper.holdsAnonymisedSwitches(source) && !options.isRecount:
+                return
             case .owner(_, _, let id?, _)? where id.withUnsafeBytes(isErased): record.value = OrderOwnerIndex.nobody
             // The id has returned since its erasure, but this order is the erased person's. The intake tells that by
             // the record's timestamp, which the copy loses, so it is decided here.

@@ -394,7 +394,7 @@ final class IntakeAssignment {
         if let router = identity?.router { (router.identity, router.erasure) = (next.identity, next.erasure) }
         mapper = IntakeMapper(
             next, state.owners, ports.schemas?(), partitioner, identity: identity, watch: mapper.watch)
-        mapper.noteAnonymisedSwitches(now: ports.clock.now())
+        if mapper.noteAnonymisedSwitches(now: ports.clock.now()) { ports.pulls?.begin(mapper.watch.pullMarks) }
     }
 
     private var counts: IntakeStatus {

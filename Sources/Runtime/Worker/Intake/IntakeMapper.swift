@@ -62,9 +62,17 @@ final class IntakeMapper {
         for (_, mapper) in mappers { mapper.router = identity?.router }
     }
 
-    /// Must be called before the first record is mapped.
-    func noteAnonymisedSwitches(now: Int64) {
-        for mapper in mappers.values { mapper.noteAnonymisedSwitch(now: now) }
+    /// Must be called before the first record is mapped. Returns true if it has changed the mark of a pull.
+    @discardableResult
+    func noteAnonymisedSwitches(now: Int64) -> Bool {
+        var restarted: [String: PullMark] = [:]
+        for (topic, mapper) in mappers {
+            guard mapper.noteAnonymisedSwitch(now: now), var mark = watch.pullMarks[topic] else { continue }
+            mark.restartHistory()
+            restarted[topic] = mark
+        }
+        if !restarted.isEmpty { watch.notePulls(restarted, now: now) }
+        return !restarted.isEmpty
     }
 
     /// Maps records from one partition, stopping at the first blocked record, which is one that cannot be mapped yet.
@@ -77,6 +85,7 @@ final class IntakeMapper {
         let (usedBefore, source) = (used, watch[partition.topic])
         defer { reporter.countUsed(partition.topic, records: used - usedBefore) }
         identity?.router.consents?.leap = now.leap
+        mapper.hasPulledHistory = (watch.pullMarks[partition.topic]?.polledAt ?? 0) != 0
         for (count, record) in records.enumerated() {
             // Another thread fetched the records, so they are not in this processor's cache.
             if count + 4 < records.count, let value = records[records.startIndex + count + 4].value {
