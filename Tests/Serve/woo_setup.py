@@ -340,6 +340,17 @@ def test_an_export_after_the_pull_is_refused(shop: Shop) -> None:
             woo.check()
 
 
+def test_an_export_can_be_compared_with_the_pull(shop: Shop) -> None:
+    with PulledShop(shop) as woo:
+        woo.fill(40)
+        woo.start()
+        woo.check()
+        (path := shop.folder / "export.csv").write_text(woo.export("advanced"))
+        expect_words(shop.rfmd(f"import {path} --compare"), "These orders cannot be sent", "count twice")
+        expect_words(shop.rfmd(f"import {path} --compare --send", status=1), "nothing was sent")
+        woo.check()
+
+
 def anonymise_two_customers(woo: PulledShop, options: str, note: str) -> None:
     """Ann has an account, and Ben is a guest. Cy was anonymised before rfmd could know them."""
     for email, account in [(ANN, 7), (BEN, 0), (CY, 8)] * 2:

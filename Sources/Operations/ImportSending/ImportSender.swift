@@ -66,7 +66,11 @@ package struct ImportSender {
     /// Gives the orders and customers the ids that rfmd has for them, and writes nothing. Status messages are passed to
     /// `report`.
     package func prepare(_ importer: Importer, report: (String) -> Void) throws(TextFailure) -> Destination {
-        try PullOverlap.check(ordersUntil: importer.latestOrderTime, shop: options.shop, configuration, client)
+        let latest = importer.latestOrderTime
+        if let objection = try PullOverlap.objection(ordersUntil: latest, shop: options.shop, configuration, client) {
+            guard options.onlyCompares else { throw TextFailure(text: "nothing was sent: \(objection)") }
+            report("These orders cannot be sent: \(objection)\n")
+        }
         progress.update(.matching, rows: 0)
         let mappings = configuration.version.mappings
         // Prefer the intake's events topic, because its retention is unlimited.

@@ -8,20 +8,23 @@ import Topics
 import Worker
 
 enum PullOverlap {
+    /// Returns why the files must not be sent, or nil if they may.
     /// `latest` is the date of the files' latest order. Without `shop`, they may come from any of the pulled shops.
-    static func check(ordersUntil latest: Int64?, shop: String?, _ configuration: Configuration, _ client: any Brokers)
-        throws(TextFailure)
+    static func objection(
+        ordersUntil latest: Int64?, shop: String?, _ configuration: Configuration, _ client: any Brokers
+    )
+        throws(TextFailure) -> String?
     {
         let topics = configuration.pulls.map(\.mapping).filter { shop == nil || $0.shop == shop }.map(\.topic)
-        guard let latest, !topics.isEmpty else { return }
+        guard let latest, !topics.isEmpty else { return nil }
         let intake = IntakeTopic(name: configuration.outputs.intake, client: client)
         let marks = try client.ask(intake.sourceWatch(configuration)).pullMarks
         for topic in topics {
             guard let advice = advice(onOrdersUntil: latest, marks[topic]) else { continue }
-            throw TextFailure(
-                text: "nothing was sent: rfmd fetches the orders of '\(topic)' itself, so these could count twice. "
-                    + "\(advice). If these are other sales, such as a till's, add --shop \(Configuration.noShop)")
+            return "rfmd fetches the orders of '\(topic)' itself, so these could count twice. "
+                + "\(advice). If these are other sales, such as a till's, add --shop \(Configuration.noShop)"
         }
+        return nil
     }
 
     /// Returns nil if the orders are older than all that the pull has read.

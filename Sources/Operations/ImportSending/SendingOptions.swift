@@ -13,6 +13,8 @@ package struct SendingOptions {
     package var fitsFirst = false
     /// Whether the changes that the orders cause are emitted as events.
     package var announces = false
+    /// Whether the comparison is all that the user wants, so that no sending follows.
+    package var onlyCompares = false
     package var loaded: LoadedState?
     package var progress = ImportProgress()
     /// The command that starts the daemon, for messages.

@@ -16,6 +16,8 @@ extension Invocation {
         options.shop = value("shop")
         options.fitsFirst = flags.contains("fit")
         options.announces = flags.contains("announce")
+        // The cockpit compares in order to send, so it needs a refusal before its user confirms.
+        options.onlyCompares = flags.contains("compare") && !flags.contains("send") && !printsImportAsJSON
         options.progress = importProgress()
         options.configOption = configOption
         let isServe = installation(configuration.settings).isServe
