@@ -240,6 +240,18 @@ def test_changed_ids_stop_the_pull(shop: Shop, till: SQLTill) -> None:
 
 
 @on_both_servers
+def test_changed_ids_with_other_times_stop_the_pull(_shop: Shop, till: SQLTill) -> None:
+    till.sell([1], days_ago=30)
+    till.start()
+    till.await_polls()
+    till.reload(query=till.query(order_id="CONCAT('T1-', id)", occurred_at="sold + INTERVAL '2' HOUR"))
+    till.await_failure("'1001' to 'T1-1001'")
+    expect(till.written(), 1)
+    till.reload(query=till.query())
+    till.check()
+
+
+@on_both_servers
 def test_the_manuals_query_repairs_doubled_orders(shop: Shop, till: SQLTill) -> None:
     manual = (Path(__file__).parents[2] / "docs/orders/sql.md").read_text()
     repair = manual.split("## Changing the order ids")[1].split("```")[1].removeprefix("sql")
@@ -329,6 +341,8 @@ def test_times(shop: Shop, till: SQLTill) -> None:
     till.start()
     till.check()
     summer = int(datetime.datetime(2024, 7, 1, 10, tzinfo=datetime.UTC).timestamp())
+    # A query that returns none of the known orders would look as if it had renamed them.
+    sell(till.ledger[0].id, "UTC", summer)
     cases = itertools.product(["Europe/Berlin", "America/New_York"], ["moment", "wall", "seconds"])
     for number, (zone, column) in enumerate(cases, start=1):
         card = 10 * number

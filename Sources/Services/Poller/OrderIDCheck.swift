@@ -19,7 +19,8 @@ extension PulledOrderStore {
     }
 
     /// Runs an edited query once without writing. Orders may vanish into an archive, and a wider query adds others, so
-    /// only a new order with the very time of a vanished one is taken for a renamed one.
+    /// only a new order with the very time of a vanished one is taken for a renamed one. If all known orders have vanished,
+    /// the edit may have moved the times too, so they need only be within a day.
     func checkIDs(of query: any PullSource, fingerprint: UInt64, isWanted: (PulledOrder) -> Bool) throws(PullFailure) {
         let former = try onDisk(database.number("SELECT source FROM progress, orders LIMIT 1"))
         guard let former, former != Int64(bitPattern: fingerprint) else { return }
@@ -44,9 +45,21 @@ extension PulledOrderStore {
 
     /// An id that begins with a question mark stands for a row without one, which has never counted.
     private func renamedOrder(in reading: Reading) throws(DatabaseFailure) -> (old: String, new: String)? {
+        let remaining = try database.number(
+            "SELECT count(*) FROM orders WHERE seen = ? AND id NOT LIKE '?%'", .number(reading.id))
+        let exact = try renamedOrder(in: reading, within: 0)
+        if exact != nil || remaining != 0 { return exact }
+        return try renamedOrder(in: reading, within: CivilTime.millisecondsPerDay)
+    }
+
+    private func renamedOrder(in reading: Reading, within distance: Int64) throws(DatabaseFailure) -> (
+        old: String, new: String
+    )? {
         try database.rows(
-            "SELECT orders.id, added.id FROM orders JOIN added USING (placed) "
-                + "WHERE seen <> ? AND orders.id NOT LIKE '?%' LIMIT 1", .number(reading.id)
+            "SELECT orders.id, added.id FROM orders CROSS JOIN added "
+                + "WHERE added.placed BETWEEN orders.placed - ? AND orders.placed + ? "
+                + "AND seen <> ? AND orders.id NOT LIKE '?%' LIMIT 1",
+            .number(distance), .number(distance), .number(reading.id)
         ) { (old: $0.text(0), new: $0.text(1)) }.first
     }
 }
