@@ -100,8 +100,9 @@ extension SourceWatch {
         #expect(!watch.areActionsHeld)
     }
 
-    @Test func aQuietPullAdvisesNoImport() {
+    @Test(arguments: ["shop", "another"]) func aQuietPullAdvisesNoImport(pulled: String) {
         let watch = makeWatch()
+        (watch.options.pullPatience, watch.options.coveredByPulls) = ([pulled: 3 * minute], ["shop"])
         let times = (0..<24 * 28).map { (hour: Int64) in start + hour * 60 * minute }
         for time in times { watch.note(.order, at: time, from: watch["shop"], arrivedAt: time) }
         let later = start + 35 * 86_400_000

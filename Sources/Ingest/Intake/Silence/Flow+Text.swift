@@ -24,7 +24,7 @@ extension Flow.Status {
     }
 
     package var remedy: String {
-        let missed = isPulled || kind == .clicks ? "" : ", and import the orders that it does not send again"
+        let missed = !needsImport || kind == .clicks ? "" : ", and import the orders that it does not send again"
         if problem == .unreadable { return "'rfmd dlq list' shows why; mend the source\(missed)" }
         let repair =
             if isPulled {

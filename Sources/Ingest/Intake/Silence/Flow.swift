@@ -23,8 +23,10 @@ package final class Flow {
         package var problem: Problem?
         /// The latest problem that a delivery has ended, from the delivery before it, in ms.
         package var gap: ClosedRange<Int64>?
-        /// Whether rfmd fetches these orders itself, so that no import has to make up for a silence.
+        /// Whether rfmd fetches these orders itself.
         package var isPulled = false
+        /// False if a pull makes up for a silence, and would refuse an import of the missed orders.
+        package var needsImport = true
 
         package init(topic: String, kind: Kind, latest: Int64?, problem: Problem?, gap: ClosedRange<Int64>? = nil) {
             (self.topic, self.kind, self.latest, self.problem, self.gap) = (topic, kind, latest, problem, gap)

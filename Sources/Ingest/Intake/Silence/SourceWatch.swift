@@ -22,6 +22,8 @@ package final class SourceWatch {
         package var mayLiveOnFiles = false
         /// For each pulled input, how long after a poll the next is overdue, in ms.
         package var pullPatience: [String: Int64] = [:]
+        /// The inputs whose missed orders a pull makes up for, such as a tracker beside a pulled shop.
+        package var coveredByPulls: [String] = []
 
         package init(topics: [String] = [], secondary: Set<String> = [], holdsActions: Bool = false) {
             (self.topics, self.secondary, self.holdsActions) = (topics, secondary, holdsActions)
@@ -273,7 +275,9 @@ package final class SourceWatch {
             // A history begins with the oldest orders, so the shop only seems quiet. A replay has no marks.
             if $0 === wholeShop && isPullingHistory && !pullMarks.isEmpty { status.problem = nil }
             // A pull fetches what it has missed, so its silences leave no gap.
-            if isPulled($0) { status.isPulled = true } else { status.gap = $0.gap }
+            status.isPulled = isPulled($0)
+            status.needsImport = !status.isPulled && !options.coveredByPulls.contains($0.topic)
+            if status.needsImport { status.gap = $0.gap }
             return status
         }
     }

@@ -312,7 +312,7 @@ package struct RestorePlan {
             let time = CivilTime.text(since)
             doubts.append(
                 options.ownsInputs
-                    ? "\(topic): orders and other records since \(time). Import a new export after the restore."
+                    ? "\(topic): orders and other records since \(time). Import a new export after the restore, unless rfmd fetches the orders."
                     : "\(topic): records since \(time) that only the former topic received")
         }
     }
