@@ -30,7 +30,7 @@ package struct PortraitNames: Equatable {
     package struct Change {
         var kind: Kind
         package var text: String
-        var deletesValues = false
+        package var deletesValues = false
     }
 
     private var entries: [Entry]
@@ -38,11 +38,15 @@ package struct PortraitNames: Equatable {
     /// The file does not hold these, so only a reload can compare them.
     private var playbooks: [PlaybookSource] = []
 
+    package init(schema: PortraitSchema) {
+        entries = schema.attributes.map { Entry(kind: .attribute, name: $0.name, type: $0.type.rawValue) }
+        entries += schema.dimensions.map { Entry(kind: .dimension, name: $0) }
+        entries += schema.actions.map { Entry(kind: .action, name: $0) }
+    }
+
     package init(_ configuration: Configuration) {
         let (version, settings) = (configuration.version, configuration.settings)
-        entries = version.schema.attributes.map { Entry(kind: .attribute, name: $0.name, type: $0.type.rawValue) }
-        entries += version.schema.dimensions.map { Entry(kind: .dimension, name: $0) }
-        entries += version.schema.actions.map { Entry(kind: .action, name: $0) }
+        self.init(schema: version.schema)
         entries += version.tags.map { Entry(kind: .tag, name: $0.name) }
         entries += version.playbooks.map { Entry(kind: .playbook, name: $0.name, type: $0.phase) }
         playbooks = version.playbooks

@@ -27,6 +27,7 @@ struct RestorePlanText {
     var text: String {
         let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
         let harm = [
+            section("These will be MISSING, unless you first declare them as the backup does:", undeclaredFields),
             section("These will be MISSING:", losses), section("These may be missing:", doubts),
             section("Whatever people entered since the backup will be MISSING:", lostEntries),
             section("These may be sent AGAIN:", repeats),
@@ -81,6 +82,13 @@ struct RestorePlanText {
     }
 
     private var losses: [String] { plan.losses + (backup.isFromSnapshotsAlone ? plan.notes : []) + files.leftOut }
+
+    /// The backup's attributes, dimensions and actions whose values the first start would delete.
+    private var undeclaredFields: [String] {
+        let declared = PortraitNames(configuration)
+        let changes = backup.shards.flatMap { declared.changes(since: PortraitNames(schema: $0.version.schema)) }
+        return Set(changes.filter(\.deletesValues).map(\.text)).sorted()
+    }
 
     private var doubts: [String] {
         var doubts = plan.doubts + (backup.isFromSnapshotsAlone ? [] : plan.notes)

@@ -1,0 +1,24 @@
+"""What a restore says about a configuration that differs from the backup's, and what waits after a lost disk."""
+
+from served_shop import Shop, expect_words
+
+
+def back_up_and_lose_the_disk(shop: Shop, **settings: object) -> None:
+    shop.start(backup={"folder": str(shop.folder / "backups")}, **settings)
+    shop.check()
+    shop.rfmd("backup")
+    shop.stop()
+    shop.data.rename(shop.folder / "lost")
+
+
+def test_the_plan_names_the_fields_that_the_configuration_lacks(shop: Shop) -> None:
+    attributes = {"marketing": "consent", "email": "contact", "size": "number"}
+    back_up_and_lose_the_disk(shop, attributes=attributes, dimensions=["category"])
+    assert "stored values" not in shop.rfmd("restore --dry-run")
+    del shop.settings["dimensions"]
+    shop.configure(attributes={"email": "contact", "size": "text"})
+    plan = shop.rfmd("restore --dry-run")
+    expect_words(
+        plan, "the consent attribute 'marketing' is removed", "including every opt-out",
+        "the number attribute 'size' changes type to text", "the dimension 'category' is removed")
+    assert "'email'" not in plan, plan
