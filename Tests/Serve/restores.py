@@ -22,3 +22,11 @@ def test_the_plan_names_the_fields_that_the_configuration_lacks(shop: Shop) -> N
         plan, "the consent attribute 'marketing' is removed", "including every opt-out",
         "the number attribute 'size' changes type to text", "the dimension 'category' is removed")
     assert "'email'" not in plan, plan
+
+
+def test_a_wrong_currency_needs_no_recount(shop: Shop) -> None:
+    back_up_and_lose_the_disk(shop)
+    shop.configure(money={"currency": "USD"})
+    refusal = shop.rfmd("restore --yes", status=1)
+    expect_words(refusal, "from EUR to USD", "Change it back")
+    assert "recount" not in refusal, refusal

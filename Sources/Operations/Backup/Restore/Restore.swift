@@ -104,7 +104,8 @@ package final class Restore {
         }
         for shard in backup.shards where shard.record.clock != nil {
             let problem = VersionCompatibility.problem(
-                of: next, after: (shard.version, try shard.version.ruleset()), published: published)
+                of: next, after: (shard.version, try shard.version.ruleset()), published: published,
+                offersRecount: options.isRecount)
             try check(problem == nil, problem ?? "")
         }
         try check(

@@ -14,26 +14,29 @@ package enum VersionCompatibility {
         + "order shared by two merged customers would be counted twice. Run 'rfmd recount', or remove 'identity'"
 
     /// Returns a message that explains the incompatibility and how to resolve it, or nil if the versions are
-    /// compatible. With `published`, the new rules must also find the statistics that they need in a fit.
+    /// compatible. With `published`, the new rules must also find the statistics that they need in a fit. A restore
+    /// turns `offersRecount` off, because a recount would not bring back what only the backup holds.
     package static func problem(
-        of next: CompiledVersion, after previous: CompiledVersion, published: PublishedState? = nil
+        of next: CompiledVersion, after previous: CompiledVersion, published: PublishedState? = nil,
+        offersRecount: Bool = true
     ) -> String? {
+        let recount = offersRecount ? ", or rebuild the state from the inputs: \(Worker.resetInstructions)" : ""
         let (old, new) = (previous.version.money.currency, next.version.money.currency)
         if old != new {
             return
-                "money.currency cannot change from \(old) to \(new) while amounts are stored in \(old). Change it back, or rebuild the state from the inputs: "
-                + Worker.resetInstructions
+                "money.currency cannot change from \(old) to \(new) while amounts are stored in \(old). Change it back"
+                + recount
         }
         do throws(Engine.VersionRefusal) { try Engine.check(next.rules, after: previous.rules) } catch {
             switch error {
             case .longerWindow(let days, let rules):
                 return
-                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of retained history. Use at most \(days) days, or "
-                    + "rebuild the state from the inputs: \(Worker.resetInstructions)"
+                    "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of retained history. Use at most \(days) days"
+                    + recount
             case .otherHalfLives:
                 return
-                    "activity.half_lives cannot change while stored click counts use the old values. Change them back, or rebuild the state from the inputs: "
-                    + Worker.resetInstructions
+                    "activity.half_lives cannot change while stored click counts use the old values. Change them back"
+                    + recount
             }
         }
         return published?.problem(of: next, after: previous.version.fit)
