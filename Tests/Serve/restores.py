@@ -1,5 +1,6 @@
 """What a restore says about a configuration that differs from the backup's, and what waits after a lost disk."""
 
+from adding import ask_cockpit
 from served_shop import Shop, expect_words
 
 
@@ -30,3 +31,14 @@ def test_a_wrong_currency_needs_no_recount(shop: Shop) -> None:
     refusal = shop.rfmd("restore --yes", status=1)
     expect_words(refusal, "from EUR to USD", "Change it back")
     assert "recount" not in refusal, refusal
+
+
+def test_the_plan_says_that_later_edits_stay(shop: Shop) -> None:
+    shop.start(cockpit=shop.settings["cockpit"] | {"editing": True})
+    shop.check()
+    shop.rfmd(f"backup {shop.folder}/nightly")
+    preview = f"restore {shop.folder}/nightly --dry-run"
+    assert "KEEP the" not in shop.rfmd(preview)
+    change = {"kind": "tag", "name": "loyal", "definition": {"when": "orders_total > 5"}}
+    ask_cockpit(shop, "/v1/edits", {"revision": 0, "changes": [change], "confirm": True})
+    expect_words(shop.rfmd(preview), "KEEP the cockpit's 1 edit since the backup")

@@ -66,6 +66,10 @@ struct RestorePlanText {
         if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
         }
+        let laterEdits = restore.published.edits.revisions.count { $0.time > backup.time }
+        if laterEdits > 0 {
+            steps.append("KEEP the cockpit's \(laterEdits.counted("edit")) since the backup. A restore undoes no edit.")
+        }
         if let undone = restore.undone {
             let since = CivilTime.text(undone.timestamps.lowerBound)
             steps.append(
