@@ -202,8 +202,7 @@ package final class DeliveryService: Sendable {
                 }
                 let mayBePaused = try queue.wasRestored() || hasBackups
                 let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
-                let restoredAt = try queue.restoreTimeOfWaitingEvents()
-                let readsPause = readsLedger || watch != nil && restoredAt != nil
+                let readsPause = readsLedger || watch != nil && destination.kind.isWebhook
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsPause ? versions.start(isRequired: readsLedger && mayBePaused) : nil,
