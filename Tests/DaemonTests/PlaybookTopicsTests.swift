@@ -88,6 +88,15 @@ import Worker
         #expect(try load(routed + "  events: [tier, warnings]").portraitChanges.isEmpty)
     }
 
+    @Test func aDestinationThatLosesItsLastPlaybookIsWarnedOf() throws {
+        let crm = "destinations:\n- name: crm\n  kind: klaviyo\n  key: k\n"
+        try saveNames("playbooks: [{ name: p, trigger: { warning: overdue }, to: crm }]\n" + crm)
+        let warnings = try load(crm).changeWarnings.map { $0.message }
+        #expect(warnings.count == 1 && warnings[0].hasPrefix("the destination 'crm' now gets"))
+        #expect(try load(Self.playbook + crm + "  events: [tier]").portraitChanges.isEmpty)
+        #expect(try load(Self.playbook).portraitChanges.isEmpty)
+    }
+
     @Test func addedChangedAndRemovedPlaybooksAreListed() throws {
         func changes(_ more: String) throws -> [String] { try load(more).portraitChanges.map(\.text) }
         try saveNames(Self.playbook)
@@ -100,6 +109,6 @@ import Worker
             try changes("playbooks: [{ name: q, trigger: { warning: overdue } }]") == [
                 "the campaign 'p' is removed, so its actions are withdrawn", "the campaign 'q' is added",
             ])
-        #expect(try load("").deletionWarnings.isEmpty)
+        #expect(try load("").changeWarnings.isEmpty)
     }
 }

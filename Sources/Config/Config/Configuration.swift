@@ -213,7 +213,7 @@ package struct Configuration: Sendable {
                 )
             }
         return clientWarnings + cleartextPasswordWarnings + credentialWarnings + noRulesWarnings
-            + unreachableRungWarnings + unpublishedAlertWarnings + deletionWarnings + playbookWarnings
+            + unreachableRungWarnings + unpublishedAlertWarnings + changeWarnings + playbookWarnings
             + EnvironmentCheck.warnings(settings.snapshots.folder)
     }
 

@@ -18,7 +18,8 @@ package struct PortraitNames: Equatable {
     private struct Entry: Equatable {
         var kind: Kind
         var name: String
-        /// The type of an attribute, the phase of a playbook, or one category of a destination's `events`.
+        /// The type of an attribute, the phase of a playbook, or one category of a destination's `events`. It is nil
+        /// for a destination that gets only actions.
         var type: String?
 
         var text: String {
@@ -31,10 +32,12 @@ package struct PortraitNames: Equatable {
         var kind: Kind
         package var text: String
         package var deletesValues = false
+        var startsEvents = false
     }
 
     private var entries: [Entry]
-    private var actionOnlyDestinations: [String] = []
+    /// The destinations that get events without listing any.
+    private var defaultDestinations: [String] = []
     /// The file does not hold these, so only a reload can compare them.
     private var playbooks: [PlaybookSource] = []
 
@@ -55,7 +58,11 @@ package struct PortraitNames: Equatable {
             let defaults = chosen.ladders + (chosen.hasWarnings ? ["warnings"] : [])
             let events = destination.events.isEmpty ? defaults : destination.events.map(\.value)
             entries += events.map { Entry(kind: .destination, name: destination.name.value, type: $0) }
-            if events.isEmpty { actionOnlyDestinations.append(destination.name.value) }
+            if events.isEmpty {
+                entries.append(Entry(kind: .destination, name: destination.name.value))
+            } else if destination.events.isEmpty {
+                defaultDestinations.append(destination.name.value)
+            }
         }
     }
 
@@ -66,18 +73,23 @@ package struct PortraitNames: Equatable {
             readsFeedback: false)
     }
 
+    private func getsOnlyActions(_ destination: String) -> Bool {
+        entries.contains(Entry(kind: .destination, name: destination))
+    }
+
     /// Returns the changes since `old`. Removals and type changes come first, followed by additions.
     package func changes(since old: PortraitNames) -> [Change] {
         func match(_ entry: Entry, in names: PortraitNames) -> Entry? {
             names.entries.first { $0.kind == entry.kind && $0.name == entry.name }
         }
-        let removedOrChanged = old.entries.filter { !entries.contains($0) }.map { entry in
+        let removedOrChanged = old.entries.filter { !entries.contains($0) }.compactMap { entry -> Change? in
             if entry.kind == .destination {
+                guard let category = entry.type else { return nil }
                 let reason =
-                    actionOnlyDestinations.contains(entry.name)
+                    getsOnlyActions(entry.name)
                     ? ": a campaign's destination gets only actions, unless its 'events' lists more" : ""
                 return Change(
-                    kind: .destination, text: "\(entry.text) no longer gets '\(entry.type ?? "")' events\(reason)")
+                    kind: .destination, text: "\(entry.text) no longer gets '\(category)' events\(reason)")
             }
             if entry.kind == .tag {
                 return Change(kind: .tag, text: "\(entry.text) is removed, so all customers lose it")
@@ -104,10 +116,16 @@ package struct PortraitNames: Equatable {
                 before.wait == playbook.wait ? "new settings" : "a new wait, also for the customers who are waiting"
             return Change(kind: .playbook, text: "the campaign '\(playbook.name)' has \(change)")
         }
-        return removedOrChanged + adjusted
-            + entries.filter { $0.kind != .destination && match($0, in: old) == nil }.map {
-                Change(kind: $0.kind, text: "\($0.text) is added")
-            }
+        let switched = defaultDestinations.filter(old.getsOnlyActions).map { name -> Change in
+            let text =
+                "the destination '\(name)' now gets the first ladder's changes and all warnings, because no campaign "
+                + "names it: if it should not, remove it or list its 'events'"
+            return Change(kind: .destination, text: text, startsEvents: true)
+        }
+        let added = entries.filter { $0.kind != .destination && match($0, in: old) == nil }.map {
+            Change(kind: $0.kind, text: "\($0.text) is added")
+        }
+        return removedOrChanged + adjusted + switched + added
     }
 
     // MARK: The file
@@ -157,7 +175,8 @@ extension Configuration {
             .union(settings.cockpit.allowsEditing ? [.tags, .actions, .trials] : [])
     }
 
-    var deletionWarnings: [(location: FileLocation, key: String, message: String)] {
-        portraitChanges.filter(\.deletesValues).map { (FileLocation(line: 1, column: 1), "\($0.kind)s", $0.text) }
+    var changeWarnings: [(location: FileLocation, key: String, message: String)] {
+        portraitChanges.filter { $0.deletesValues || $0.startsEvents }
+            .map { (FileLocation(line: 1, column: 1), "\($0.kind)s", $0.text) }
     }
 }
