@@ -9,16 +9,17 @@ import Webhooks
 
 @Suite struct BodyConfigurationTests {
     private func load(
-        _ keys: String, playbook: String? = nil, kind: String = "webhook", origin: TextOrigin = .operatorFile
+        _ keys: String, playbook: String? = nil, kind: String = "webhook", origin: TextOrigin = .operatorFile,
+        waits: Bool = false
     )
         throws(SettingsProblems) -> Configuration
     {
         let text = """
             kafka: { bootstrap: b }
-            inputs: [{ topic: t }]
+            inputs: [{ topic: t\(waits ? ", intake: true" : "") }]
             preset: four-tier
             attributes: { email: contact, name: contact, marketing: consent }
-            contact: { quiet: "21:00-09:00" }
+            contact: { quiet: "21:00-09:00", wait_for_orders: \(waits) }
             \(playbook.map { "playbooks: [{ name: back, trigger: { ladder: tier, from: high_value }, \($0) }]" } ?? "")
             destinations: [{ name: api, kind: \(kind), url: 'http://127.0.0.1:1/', \(keys) }]
             """
@@ -72,6 +73,17 @@ import Webhooks
         let filter = try load("events: tier, \(keys)").destinations()[0].destination.filter
         let causes: [String] = ["event", "deadline", "version", "merge"].filter { filter.accepts("any", cause: $0) }
         #expect(causes.joined(separator: " ") == expected)
+    }
+
+    @Test(arguments: [
+        ("body: [1], events: warnings", true), ("body: [1], events: tier, causes: deadline", true),
+        ("body: [1], events: tier, causes: event", false), ("body: [1]", false),
+        ("headers: { A: b }, events: warnings, causes: deadline", false),
+    ])
+    func aShopThatWaitsForOrdersSendsCustomersNoEventOfATimer(keys: String, isRefused: Bool) {
+        var found = ""
+        do throws(SettingsProblems) { _ = try load(keys, waits: true) } catch { found = error.text }
+        #expect(isRefused ? found.contains("use a campaign") : found.isEmpty, "\(found)")
     }
 
     @Test func onlyTheKindWebhookHasABody() {

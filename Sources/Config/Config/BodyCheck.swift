@@ -54,6 +54,17 @@ struct BodyCheck {
                 "set 'contact' to the one that receives the message: \(body.contacts.joined(separator: ", "))")
         }
         for playbook in settings.playbooks { check(playbook, fills: body, of: destination.name.value) }
+        if settings.contact.waitsForOrders != nil { checkTimers(destination) }
+    }
+
+    /// Only campaigns wait for missing orders. A timer's plain event would tell a customer who has bought that they are
+    /// missed.
+    private func checkTimers(_ destination: DestinationSettings) {
+        guard let events = destination.events.first, destination.eventFilter.causes.contains("deadline") else { return }
+        problems.add(
+            at: events,
+            "these events would reach customers while their orders are missing, despite contact.wait_for_orders: "
+                + "use a campaign, or set 'causes: [event]' to leave out the events of timers")
     }
 
     private func problem(with field: BodyTemplate.Field) -> String? {
