@@ -91,6 +91,10 @@ import Webhooks
         #expect(problems("body: [1]", kind: "custom_webhook").contains("is not one of"))
     }
 
+    @Test func aMarketingSystemTakesItsTestAddressFromTheCommand() {
+        #expect(problems("key: k, test_to: a", kind: "klaviyo").contains("rfmd deliver test api --to ADDRESS"))
+    }
+
     @Test func eachArmMustFillTheBody() throws {
         let (body, arms) = ("body: ['{{ with.code }}']", "to: api, arms: [{ name: a, with: { code: A } }, { name: b }]")
         #expect(problems(body, playbook: arms).contains("the body of 'api' needs with.code:"))
