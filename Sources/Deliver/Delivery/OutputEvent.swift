@@ -13,7 +13,11 @@ package struct OutputEvent: Sendable {
         case number(String)
         case string(String)
 
-        var json: String { if case .string(let text) = self { text.quotedJSON } else { unquoted } }
+        var json: String { ByteBuffer.text { appendJSON(to: $0) } }
+
+        func appendJSON(to buffer: ByteBuffer) {
+            if case .string(let text) = self { buffer.appendJSON(text) } else { buffer.append(text: unquoted) }
+        }
 
         var unquoted: String {
             switch self {

@@ -121,6 +121,13 @@ struct MarketingEvent {
     }
 
     private static func members(_ properties: [Property]) -> String {
-        properties.map { "\($0.name.quotedJSON):\($0.value.json)" }.joined(separator: ",")
+        ByteBuffer.text { buffer in
+            for (index, property) in properties.enumerated() {
+                if index > 0 { buffer.append(UInt8(ascii: ",")) }
+                buffer.appendJSON(property.name)
+                buffer.append(UInt8(ascii: ":"))
+                property.value.appendJSON(to: buffer)
+            }
+        }
     }
 }
