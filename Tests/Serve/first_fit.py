@@ -120,3 +120,20 @@ def test_an_imports_hints_suit_the_shop(shop: Shop) -> None:
     shop.wait_for("the live order", lambda: "new" in shop.totals())
     after = shop.rfmd(till.export(HISTORY, START, announces=False))
     expect(("this emits" in before, "stand still" in after), (False, False))
+
+
+def test_a_fit_waits_for_the_import_before_it(shop: Shop) -> None:
+    till = open_shop(shop)
+    more = [(number, f"c{number}", START - DAY, 1, "paid") for number in range(101, 5_001)]
+    shop.rfmd(till.export(HISTORY + more, START, announces=False))
+    expect_words(shop.rfmd("fit --output -"), "customers: 5000 ")
+
+
+def test_no_fit_is_applied_while_orders_are_unread(shop: Shop) -> None:
+    open_shop(shop)
+    shop.stop()
+    (unread := shop.folder / "unread.ndjson").write_text(json.dumps(purchase("new", START)) + "\n")
+    shop.rfmd(f"topic append shop.events < {unread}")
+    expect_words(shop.rfmd("fit --apply", status=1), "has not processed the backlog")
+    preview = shop.rfmd(f"fit --output {shop.folder}/fit.yaml")
+    expect(("has not processed the backlog" in preview, "--apply" in preview), (True, False))

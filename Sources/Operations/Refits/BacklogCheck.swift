@@ -1,18 +1,32 @@
-// Checks, before a scheduled `rfmd fit`, that the daemon has caught up with its input topics. A model that is trained
-// on a partly loaded order history would misrepresent the shop.
+// Checks, before a fit of the live state, that the daemon has caught up with its input topics. A model that is
+// trained on a partly loaded order history would misrepresent the shop.
 import Codec
 import Config
 import Intake
 import Model
 import Offline
+import Settings
+import Topics
 import Worker
 
 package enum BacklogCheck {
     /// How long to wait for the daemon to process the existing backlog, in ms.
     private static let timeoutMilliseconds: Int64 = 10_000
 
+    /// Waits for the daemon to catch up. Returns why the state still lacks orders, or nil if it has them all.
+    package static func problem(_ configuration: Configuration) throws(TextFailure) -> String? {
+        if try isPullingHistory(configuration) { return "the history of the orders has not been fetched yet" }
+        return try partition(configuration).map { "the daemon has not processed the backlog in \($0) yet" }
+    }
+
+    private static func isPullingHistory(_ configuration: Configuration) throws(TextFailure) -> Bool {
+        if configuration.settings.pulls.isEmpty { return false }
+        let intake = IntakeTopic(name: configuration.outputs.intake, client: configuration.brokers(instance: "fit"))
+        return try intake.client.ask(intake.sourceWatch(configuration)).isPullingHistory
+    }
+
     /// Returns a partition that still has unprocessed records after the timeout, or nil if the daemon has caught up.
-    package static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
+    private static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
         let client = configuration.brokers(instance: "fit")
         // Check the intake (the mapping and repartition stage) first, because its output is one of the topics checked
         // next.

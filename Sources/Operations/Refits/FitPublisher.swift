@@ -2,7 +2,6 @@
 import Analysis
 import Codec
 import Config
-import Intake
 import Model
 import Offline
 import Queries
@@ -34,6 +33,11 @@ package struct FitPublisher {
     // MARK: Manual actions
 
     package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
+        // A daemon refuses rules that the newest fit does not cover, so it may be unable to catch up without this one.
+        let isAwaited = try topic.read().fits.ignored(by: configuration.compiled) != nil
+        if let reason = try BacklogCheck.problem(configuration), !isAwaited {
+            throw TextFailure(text: "no fit was applied, because \(reason): try again once rfmd runs and has caught up")
+        }
         defer { runner.reportWarnings(to: reporter.notice) }
         let report = try runner.fit(configuration, horizon: horizon)
         show(report)
@@ -66,21 +70,12 @@ package struct FitPublisher {
 
     // MARK: Scheduled refits
 
-    private func isPullingHistory() throws(TextFailure) -> Bool {
-        if configuration.settings.pulls.isEmpty { return false }
-        let intake = IntakeTopic(name: configuration.outputs.intake, client: configuration.brokers(instance: "fit"))
-        return try intake.client.ask(intake.sourceWatch(configuration)).isPullingHistory
-    }
-
     /// Returns the reason if nothing was published.
     package func refitIfDue() throws(TextFailure) -> String? {
         let policy = RefitPolicy(
             configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
         if let reason = policy.reasonToWait { return reason }
-        if try isPullingHistory() { return "the history of the orders has not been fetched yet" }
-        if let partition = try BacklogCheck.partition(configuration) {
-            return "the daemon has not processed the backlog in \(partition) yet"
-        }
+        if let reason = try BacklogCheck.problem(configuration) { return reason }
         // The configuration file may hold rules that were never reloaded, so count the customers who would move under
         // the running rules.
         let report = try runner.fit(configuration, keepsRunningRules: true)

@@ -7,9 +7,12 @@ import Model
 import Offline
 import Options
 import Queries
+import Refits
 import Reporting
 import Rules
+import Settings
 import TextIO
+import Topics
 
 enum FitCommand {
     static func run(_ invocation: Invocation) throws {
@@ -17,6 +20,7 @@ enum FitCommand {
         let output = invocation.value("output")
         let isJSON = invocation.flags.contains("json")
         if isJSON && output == "-" { throw invocation.usageError("--json and '--output -' cannot be combined") }
+        let backlog = awaitBacklog(invocation)
         let (report, file) = try fit(invocation, output: output == "-" ? nil : output)
         let text = FitFile.text(report.fit)
         try file?.write { $0.buffer.append(text: text) }
@@ -28,13 +32,29 @@ enum FitCommand {
         } else {
             printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
         }
-        nextStep(invocation).show(afterMachineOutput: isJSON || output == "-")
+        if let backlog { printError("rfmd fit: this fit lacks orders, because \(backlog)\n") }
+        nextStep(invocation, lacksOrders: backlog != nil || report.fit.customers == 0)
+            .show(afterMachineOutput: isJSON || output == "-")
     }
 
-    private static func nextStep(_ invocation: Invocation) -> NextStep {
-        let isLive = invocation.operands.isEmpty && invocation.givenOptions.isDisjoint(with: ["input", "state"])
-        guard isLive else {
+    private static func isLive(_ invocation: Invocation) -> Bool {
+        invocation.operands.isEmpty && invocation.givenOptions.isDisjoint(with: ["input", "state"])
+    }
+
+    /// Returns why the live state still lacks orders. A user who can reach only the cockpit gets a fit without this check.
+    private static func awaitBacklog(_ invocation: Invocation) -> String? {
+        guard isLive(invocation), let configuration = try? Configuration.load(invocation.configPath),
+            BrokerProbe.failure(configuration.settings.kafka.bootstrap) == nil
+        else { return nil }
+        return try? BacklogCheck.problem(configuration)
+    }
+
+    private static func nextStep(_ invocation: Invocation, lacksOrders: Bool) -> NextStep {
+        guard isLive(invocation) else {
             return invocation.stepOnSameOrders("test the model against the shop's order history", "backtest")
+        }
+        if lacksOrders {
+            return NextStep("see whether rfmd has read your orders", invocation.suggestedCommand(["status"]))
         }
         let command =
             if let file = invocation.value("output"), file != "-" {

@@ -34,6 +34,7 @@ extension Cockpit {
             if let days = ChurnModel.horizon(text) { return days }
             throw .invalidParameter("horizon", text, ChurnModel.expectedHorizon)
         }
+        shards.awaitCommittedBatches()
         let active = try fitter.shards.activeRules()
         let running = (version: active.version, rules: active.rules)
         let given = request.body.isEmpty ? running : try candidate(request)

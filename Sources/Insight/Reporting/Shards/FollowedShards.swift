@@ -57,6 +57,18 @@ package final class FollowedShards: OrderKnowledge, Sendable {
             && shards.allSatisfy { $0.problem == nil && ($0.millisecondsSinceCaughtUp ?? .max) <= 1_000 }
     }
 
+    /// Waits up to ten seconds for the followers to apply the batches that the daemon has committed by now.
+    package func awaitCommittedBatches() {
+        let (clock, start) = (TrustedClock(), TrustedClock.systemClocks().real)
+        let deadline = TrustedClock.monotonic() + QueryMetadata.staleMilliseconds
+        func isBehind(_ shard: FollowerStatus.Shard) -> Bool {
+            shard.millisecondsSinceCaughtUp != nil && shard.journalLag(at: start) != 0
+        }
+        while status.flatMap(\.shards).contains(where: isBehind) && TrustedClock.monotonic() < deadline {
+            clock.sleep(50)
+        }
+    }
+
     /// Runs `body` for each shard on its follower's thread, and waits until all followers have finished.
     @discardableResult
     package func query(_ body: @escaping @Sendable (ShardView) -> Void) -> QueryMetadata {
