@@ -137,3 +137,15 @@ def test_no_fit_is_applied_while_orders_are_unread(shop: Shop) -> None:
     expect_words(shop.rfmd("fit --apply", status=1), "has not processed the backlog")
     preview = shop.rfmd(f"fit --output {shop.folder}/fit.yaml")
     expect(("has not processed the backlog" in preview, "--apply" in preview), (True, False))
+
+
+def test_a_fit_without_statistics_replaces_none_that_has_them(shop: Shop) -> None:
+    rungs = [{"name": "gone", "when": "churn_risk > 0.999"}, *LADDER[0]["rungs"]]
+    till = open_shop(shop, [{"name": "tier", "rungs": rungs}])
+    till.go_to(START + 100 * DAY)
+    shop.rfmd("fit --apply")
+    # The model still has its customers, but the statistics count only those of the last 365 days.
+    till.go_to(START + 400 * DAY)
+    expect(shop.post(purchase("new", START + 400 * DAY)), 200)
+    shop.wait_for("the live order", lambda: "new" in shop.totals())
+    expect_words(shop.rfmd("fit --apply", status=1), "would lose all their statistics")

@@ -159,12 +159,17 @@ package enum FitFile {
 }
 
 extension Fit {
+    /// Whether any statistic that the rules read has a value.
+    package func hasStatistics(for rules: Ruleset) -> Bool {
+        rules.statistics.contains { statistics[$0.name].flatMap(\.self) != nil }
+    }
+
     /// Returns the reason that `rules` cannot use this fit, or nil if the fit is worth activating.
     package func reasonNotToApply(for rules: Ruleset) -> String? {
         if rules.needsModel {
             return missingModelReason.map { "the rules need a model, and there is none because \($0)" }
         }
-        if rules.statistics.contains(where: { statistics[$0.name].flatMap(\.self) != nil }) { return nil }
+        if hasStatistics(for: rules) { return nil }
         return
             "none of the statistics that the rules need has a value yet: each needs \(Statistic.minCustomers) customers"
     }

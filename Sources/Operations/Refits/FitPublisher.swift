@@ -30,6 +30,10 @@ package struct FitPublisher {
         runner = CustomerQueryRunner(configuration, reporter)
     }
 
+    private func currentPolicy() throws(TextFailure) -> RefitPolicy {
+        RefitPolicy(configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
+    }
+
     // MARK: Manual actions
 
     package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
@@ -53,14 +57,15 @@ package struct FitPublisher {
     }
 
     package func activate(_ fit: Fit) throws(TextFailure) {
+        let policy = try currentPolicy()
         let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
-        if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
+        if let reason = shortfall ?? policy.objection(to: fit) {
             throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
         }
         var published = fit
         // A fit that is restored may have been the silent one.
         published.isSilent = false
-        if try topic.read().fits.records.isEmpty {
+        if policy.fits.records.isEmpty {
             let client = configuration.brokers(instance: "fit")
             published = FirstFit.prepare(fit, configuration, client, runner, report: reporter.result)
         }
@@ -72,8 +77,7 @@ package struct FitPublisher {
 
     /// Returns the reason if nothing was published.
     package func refitIfDue() throws(TextFailure) -> String? {
-        let policy = RefitPolicy(
-            configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
+        let policy = try currentPolicy()
         if let reason = policy.reasonToWait { return reason }
         if let reason = try BacklogCheck.problem(configuration) { return reason }
         // The configuration file may hold rules that were never reloaded, so count the customers who would move under

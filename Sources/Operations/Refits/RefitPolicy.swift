@@ -50,10 +50,20 @@ package struct RefitPolicy {
         return "the fit \(inForce.fit.id) stays in force until \(CivilTime.text(dueAt))"
     }
 
+    /// Why the fit must not be put into force, even on request, or nil if it may be.
+    func objection(to fit: Fit) -> String? {
+        if let reason = fit.reasonNotToApply(for: configuration.rules) { return reason }
+        guard let inForce, inForce.fit.hasStatistics(for: configuration.rules),
+            fit.statistics.values.allSatisfy({ $0 == nil })
+        else { return nil }
+        return "the rules would lose all their statistics, because too few customers have ordered in the last "
+            + "\(Statistic.populationDays) days"
+    }
+
     /// Decides what to do with a new fit. `movedShare` is the largest share of customers that it would move in any one
     /// segmentation, from 0 to 1.
     package func decision(for fit: Fit, movedShare: Double) -> Decision {
-        if let reason = fit.reasonNotToApply(for: configuration.rules) { return .discard(reason: reason) }
+        if let reason = objection(to: fit) { return .discard(reason: reason) }
         // If no fit covers the configuration, the daemon may still be running earlier rules with the newest fit.
         guard
             let previous = inForce
