@@ -272,10 +272,13 @@ import Testing
             """, to: "rfmd.yaml")
         let result = try Command.run(try Repository.binary(), ["validate", "--config", path])
         #expect(result.status == 0 && result.outputText.hasPrefix("\(path): ok\n"), "\(result.errorText)")
+        let stamps = "message.timestamp.type=LogAppendTime"
         for line in [
-            "  shop.journal           same as orders  cleanup.policy=delete retention.ms=-1\n",
-            "  shop.tiers             same as orders  cleanup.policy=delete\n",
-            "  rfm.versions           1               cleanup.policy=compact\n",
+            "  shop.journal           same as orders  cleanup.policy=delete \(stamps) retention.bytes=-1 retention.ms=-1\n",
+            "  shop.tiers             same as orders  cleanup.policy=delete \(stamps)\n",
+            "  rfm.versions           1               cleanup.policy=compact \(stamps)\n",
+            "cleanup.policy=delete message.timestamp.type=CreateTime retention.bytes=-1 retention.ms=-1\n",
+            "max.message.bytes=1114124 ",
         ] { #expect(result.outputText.contains(line), "\(result.outputText)") }
         // Runs the printed commands in a shell, with kafka-acls.sh replaced by a function that prints its arguments.
         let start = try #require(result.outputText.range(of: "  acls"))
