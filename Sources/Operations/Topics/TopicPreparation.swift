@@ -42,7 +42,7 @@ package struct TopicPreparation: Sendable {
         /// Raises `maxInputMessageBytes` to an input topic's `max.message.bytes`, because any of the topic's records
         /// may become a dead letter.
         mutating func updateMaxInputMessageBytes(_ configuration: [String: String]) {
-            let largest = Int(configuration["max.message.bytes"] ?? "") ?? 1_048_588
+            let largest = Int(configuration["max.message.bytes"] ?? "") ?? TopicPreparation.defaultMessageBytes
             maxInputMessageBytes = min(
                 max(maxInputMessageBytes, largest), OutputMessage.maxBytes - Limits.deadLetterMarginBytes)
         }
@@ -77,6 +77,8 @@ package struct TopicPreparation: Sendable {
     package var createsInputs = false
 
     package static let defaultPartitions: Int32 = 12
+    /// Kafka's default for `max.message.bytes`.
+    package static let defaultMessageBytes = 1_048_588
 
     package typealias Outcome = Swift.Result<(Result, cluster: String), Problem>
 

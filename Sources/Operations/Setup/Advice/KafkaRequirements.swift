@@ -36,12 +36,13 @@ package struct KafkaRequirements {
     // MARK: Topics
 
     private var topicLines: [String] {
-        // Settings that depend on the broker are not shown.
-        let specifications = topics.specifications(partitions: 0, maxInputMessageBytes: 0, [:])
+        // Settings that depend on the brokers' version are not shown, and the inputs are assumed to have Kafka's defaults.
+        let specifications = topics.specifications(
+            partitions: 0, maxInputMessageBytes: TopicPreparation.defaultMessageBytes, [:])
         let defaultPartitions = configuration.eventPartitions ?? TopicPreparation.defaultPartitions
         let partitionsText = configuration.directInputs.first.map { "same as \($0)" } ?? String(defaultPartitions)
         let rows = specifications.map { topic in
-            let settings = topic.configuration.filter { ["cleanup.policy", "retention.ms"].contains($0.0) }
+            let settings = topic.configuration.sorted { $0.0 < $1.0 }
             return [
                 topic.name, topic.partitions == 0 ? partitionsText : String(topic.partitions),
                 settings.map { "\($0.0)=\($0.1)" }.joined(separator: " "),
