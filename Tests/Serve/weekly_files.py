@@ -256,3 +256,24 @@ def test_a_file_with_a_stray_row_can_be_corrected(shop: Shop) -> None:
     run(shop, ORDERS + week + "1006,6,2025-12-16 10:00,5.00,0,paid\n")
     later = "1005,5,2025-03-15 10:00,38.00,0,paid\n1007,7,2025-03-20 10:00,5.00,0,paid\n"
     expect(counts(run(shop, ORDERS + later))[1], (1, "-12.00"))
+
+
+def test_a_price_beside_tax_loses_no_quantity_silently(shop: Shop) -> None:
+    shop.start()
+    header = "Order,Customer ID,Date,Product,Price,Quantity,Tax,Shipping\n"
+    table = header + "101,7,2025-03-13,Tea,9.99,2,1.00,4.00\n102,8,2025-03-14,Mug,5.00,1,0.50,4.00\n"
+    totals = {"--amount Price --quantity Quantity": "32.98", "--amount 'Price + Tax + Shipping'": "24.49"}
+    for options, total in totals.items():
+        result = run(shop, table, f"--compare {options}")
+        expect((counts(result)[0], "may be a unit price" in result["report"]), ((2, total), False))
+    (question,) = run(shop, table, "--compare", status=1)["questions"]
+    expect([each["name"] for each in question["choices"]], ["Price times Quantity", "Price + Tax + Shipping"])
+    # Two units may well cost 10.00 together.
+    expect_words(run(shop, table.replace("9.99", "10.00"), "--compare")["report"], "'Price' may be a unit price")
+
+
+def test_a_count_of_items_beside_a_fixed_price_raises_a_warning(shop: Shop) -> None:
+    shop.start()
+    rows = "".join(f"{100 + n},c{n % 5},2025-03-{n + 1:02},Tea,9.99,{n % 3 + 1}\n" for n in range(12))
+    result = run(shop, "Order,Customer ID,Date,Product,Price,Items\n" + rows, "--compare")
+    expect_words(result["report"], "'Price' does not rise with 'Items'")

@@ -223,9 +223,10 @@ extension ColumnFinder {
 
     /// Returns a column with an unrecognised name that may be the quantity. If the price rises with a count, it is
     /// already a total, such as the price of a whole stay rather than of one night.
-    func unknownCount(beside columns: Columns) -> Int? {
+    func unknownCount(beside columns: Columns, or others: [Int] = []) -> Int? {
         let price = columns.amounts[0]
-        return unknownColumns(given: columns).first {
+        let candidates = unknownColumns(given: columns) + others
+        return candidates.first {
             let (profile, isAdjacent) = (profiles[$0], abs($0 - price) <= 2)
             // Distinct values far from the price may be row numbers, which are small too if the table is short.
             guard profile.valueCounts.count > 1, profile.filledRows * 10 >= profiles[price].filledRows * 9,

@@ -19,7 +19,9 @@ extension ColumnFinder {
         }
         let rows = rowsWithOwnAmount(amount, columns.orderKey)
         warnOfOfferPrices(in: rows, &columns)
-        guard factor != nil || singleColumn(of: columns) != nil else { return }
+        guard factor != nil || singleColumn(of: columns) != nil else {
+            return try checkPriceInSum(amount, in: rows, &columns)
+        }
         if let factor { try checkUnitPrice(amount, factor, in: rows, &columns) }
         // A reading that deducts a discount is expected to have a lower column beside it.
         let candidates = columns.discounts.isEmpty ? others : []
@@ -42,7 +44,7 @@ extension ColumnFinder {
             isStrong = true
         }
         let mayLackQuantity = factor == nil && quantity == nil && !names[amount].hasAny([.total, .paid])
-        let count = mayLackQuantity ? unknownCount(beside: columns) : nil
+        let count = mayLackQuantity ? possibleQuantity(beside: columns) : nil
         if factor == nil, !choices.isDeclaredAbsent(.quantity), let quantity = columns.quantity ?? count,
             let evidence = unitPriceEvidence(amount, quantity, in: rows)
         {
@@ -66,18 +68,53 @@ extension ColumnFinder {
         isOwed(column) || ["未收", "未付", "未结", "待收", "欠款", "尾款"].contains(where: names[column].normalised.contains)
     }
 
+    /// A column such as `Items` may count the row's units or the order's lines, so it only ever raises a warning.
+    private func possibleQuantity(beside columns: Columns) -> Int? {
+        unknownCount(beside: columns, or: names.indices.filter { names[$0].normalised.hasSuffix("items") })
+    }
+
+    /// Doubts a price that was taken for the total of its line only because tax or shipping stands beside it.
+    private func checkPriceInSum(_ price: Int, in rows: [Int], _ columns: inout Columns) throws(Refusal) {
+        // Amazon's `item-price` is always the total of its line.
+        guard !columns.hasStatedSum, !isSpecified(.quantity), !itemTotals.contains(price),
+            names[price].text != "item-price", let factor = columns.quantity ?? possibleQuantity(beside: columns),
+            priceScaling(of: price, with: factor)?.isTotal != true
+        else { return }
+        let pairs = countsAndPrices(factor, price, in: rows)
+        guard pairs.contains(where: { $0.0 > 1 }), !risesInProportion(pairs) else { return }
+        let product = Columns.Amount.product(price: price, quantity: factor)
+        let reason = "'\(names[price].text)' may be a unit price, but is not multiplied by '\(names[factor].text)'"
+        let isStrong =
+            names[price].has(.unit) || !dividesEvenly(pairs) || unitPriceEvidence(price, factor, in: rows) == .strong
+        if isStrong && columns.quantity != nil { throw refusal(reason, [product, columns.amount]) }
+        let advice = Question.amount(in: table, among: [product]).advice
+        columns.doubts.append(Doubt(.quantity, column: names[price].text, "\(reason). If it is, pass \(advice)."))
+    }
+
+    private func countsAndPrices(_ quantity: Int, _ price: Int, in rows: [Int]) -> [(Double, Double)] {
+        let (prices, counts) = (table.parsed.values(price), table.parsed.values(quantity))
+        return rows.filter { counts[$0] > 0 }.map { (counts[$0], prices[$0]) }
+    }
+
+    private func risesInProportion(_ pairs: [(Double, Double)]) -> Bool {
+        guard pairs.count >= 8, let (slope, error) = ParsedSample.elasticity(pairs) else { return false }
+        return slope > max(0.7, 3 * error)
+    }
+
+    /// Returns true if the prices of several units leave a whole number of cents for each.
+    private func dividesEvenly(_ pairs: [(Double, Double)]) -> Bool {
+        pairs.filter { $0.0 > 1 }.nearlyAll { ($1 * 100).rounded().remainder(dividingBy: $0) == 0 }
+    }
+
     /// Doubts a unit price that rises in proportion to the quantity, as the total of a line does.
     private func checkUnitPrice(_ price: Int, _ quantity: Int, in rows: [Int], _ columns: inout Columns) throws(Refusal)
     {
-        let (prices, counts) = (table.parsed.values(price), table.parsed.values(quantity))
-        let pairs = rows.filter { counts[$0] > 0 }.map { (counts[$0], prices[$0]) }
-        guard pairs.count >= 8, priceScaling(of: price, with: quantity)?.isTotal != false,
-            let (slope, error) = ParsedSample.elasticity(pairs), slope > max(0.7, 3 * error)
-        else { return }
+        let pairs = countsAndPrices(quantity, price, in: rows)
+        guard risesInProportion(pairs), priceScaling(of: price, with: quantity)?.isTotal != false else { return }
         let doubt =
             "'\(names[price].text)' rises with '\(names[quantity].text)', so it may be the total of its row. If so, pass --quantity none"
-        let dividesEvenly = pairs.filter { $0.0 > 1 }.nearlyAll { ($1 * 100).rounded().remainder(dividingBy: $0) == 0 }
-        guard dividesEvenly, pairs.count >= 30, !names[price].has(.unit), !isSpecified(.quantity), !isSpecified(.amount)
+        guard dividesEvenly(pairs), pairs.count >= 30, !names[price].has(.unit), !isSpecified(.quantity),
+            !isSpecified(.amount)
         else { return columns.doubts.append(Doubt(.quantity, column: names[price].text, "\(doubt).")) }
         throw Refusal(
             "\(table.name): \(doubt). Otherwise, pass --quantity \(quoted(quantity))",
