@@ -277,3 +277,10 @@ def test_a_count_of_items_beside_a_fixed_price_raises_a_warning(shop: Shop) -> N
     rows = "".join(f"{100 + n},c{n % 5},2025-03-{n + 1:02},Tea,9.99,{n % 3 + 1}\n" for n in range(12))
     result = run(shop, "Order,Customer ID,Date,Product,Price,Items\n" + rows, "--compare")
     expect_words(result["report"], "'Price' does not rise with 'Items'")
+
+
+def test_an_abbreviated_discount_raises_a_warning(shop: Shop) -> None:
+    shop.start()
+    table = "Order,Customer ID,Date,Price,Qty,Disc Amt\n101,7,2025-03-13,20.00,2,3.50\n102,8,2025-03-14,5.00,1,0\n"
+    expect(counts(run(shop, table.replace("Disc", "Discount"), "--compare"))[0], (2, "41.50"))
+    expect_words(run(shop, table, "--compare")["report"], "'Disc Amt' may be a discount")

@@ -19,6 +19,7 @@ extension ColumnFinder {
         }
         let rows = rowsWithOwnAmount(amount, columns.orderKey)
         warnOfOfferPrices(in: rows, &columns)
+        warnOfAbbreviatedDiscount(&columns)
         guard factor != nil || singleColumn(of: columns) != nil else {
             return try checkPriceInSum(amount, in: rows, &columns)
         }
@@ -147,6 +148,25 @@ extension ColumnFinder {
                     "'\(names[other].text)' looks like '\(names[price].text)' after a discount, but is not read because many rows lack it. "
                         + "If customers paid it, copy the full price into those rows and pass \(options)."))
         }
+    }
+
+    /// Warns of an unread column such as `Disc Amt`, unless the amount is a total or already has a discount.
+    private func warnOfAbbreviatedDiscount(_ columns: inout Columns) {
+        let used = columns.amounts
+        guard !used.contains(where: { names[$0].hasAny([.total, .paid, .net, .discount]) }) else { return }
+        let found = names.indices.filter { column in
+            names[column].normalised.split(separator: " ").contains { ["disc", "dsc"].contains($0) }
+        }
+        guard !found.contains(where: { used.contains($0) }),
+            let column = found.first(where: { profiles[$0].variety.contains(where: \.hasNonzeroDigit) })
+        else { return }
+        let name = names[column].text
+        let message = "'\(name)' may be a discount, but is not deducted. "
+        let sum = Columns.Amount.parts(plus: [used[0]], minus: [column])
+        let remedy =
+            columns.amount == .column(used[0]) && !isRate(column)
+            ? "pass \(Question.amount(in: table, among: [sum]).advice)" : "write 'Discount' in full in its header"
+        columns.doubts.append(Doubt(.unread, column: name, message + "If it should be, \(remedy)."))
     }
 
     func refusal(_ reason: String, _ readings: [Columns.Amount]) -> Refusal {
