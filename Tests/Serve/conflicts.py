@@ -310,6 +310,17 @@ def test_the_zone_and_the_grouping_are_corrected_together(shop: Shop) -> None:
         await_totals(shop, dict.fromkeys("345", (2 if order == "none" else 1, 2900)))
 
 
+def test_other_headers_zone_and_grouping_raise_a_question(shop: Shop) -> None:
+    shop.start()
+    rows = "".join(f"{n},2025-03-1{n} 10:07,{amount}.00\n" for n in "345" for amount in (11, 18))
+    run(shop, ROWS + rows, "--send --order none")
+    table = RECEIPTS + "".join(f"10{n},{n},2025-03-1{n} 10:07,29.00\n" for n in "345")
+    unanswered = run(shop, table, "--compare --zone Asia/Tokyo")
+    run(shop, table, "--send --zone Asia/Tokyo --earlier grouping=same")
+    await_totals(shop, dict.fromkeys("345", (1, 2900)))
+    expect(conflicts(unanswered), ["grouping"])
+
+
 def test_a_receipt_with_another_day_and_amount_is_a_question(shop: Shop) -> None:
     start_with_uploads(shop)
     run(shop, RECEIPTS + "20,ann,2025-03-05 18:19,119.00\n")

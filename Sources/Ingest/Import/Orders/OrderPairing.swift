@@ -133,7 +133,11 @@ struct OrderPairing {
         let explained = Set(shifted.map(\.index)).subtracting(trial.old.map(\.index))
         let found = candidates.filter { explained.contains($0.old.index) }
         let (own, others) = (found.map { $0.new }, old.filter { explained.contains($0.index) })
-        guard !found.isEmpty, areMostOfTheirDays(own, others) else { return }
+        guard !found.isEmpty, areMostOfTheirDays(own, others) else {
+            // Orders of another layout are regrouped only if the user says so, and only then do they show the shift.
+            if trial.conflicts.open.last?.assumesSame == false { conflicts = trial.conflicts }
+            return
+        }
         // Only the regrouped orders have update times so far.
         let regrouped = trial.updateTimes
         var isLikely =
