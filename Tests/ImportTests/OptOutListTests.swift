@@ -111,6 +111,7 @@ import Testing
 
     @Test(arguments: [
         ("Customer ID,Name\n7,Ann\n", "has no email address"),
+        ("c7\nc8\n", "To opt out by id, pass --customers"),
         ("Email,Status\nann@x.de,unsubscribed\nbo@x.de,Subscribed\n", "row 3 says 'subscribed'"),
         ("Email,Accepts Email Marketing\nann@x.de,no\nbo@x.de,Yes\n", "row 3 says 'yes'"),
     ])

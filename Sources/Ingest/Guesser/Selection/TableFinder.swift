@@ -20,6 +20,8 @@ package struct TableFinder {
     private let limit: UnpackLimit
     /// The number of archives around the current file.
     private var depth = 0
+    /// Whether a text file without separators is one column, whatever it holds.
+    private var isList = false
     /// An archive can be made to contain itself.
     private static let maxDepth = 4
 
@@ -29,6 +31,12 @@ package struct TableFinder {
         of file: any ImportFile, mayListCustomers: Bool = false, limit: UnpackLimit = UnpackLimit()
     ) throws(Refusal) -> Contents {
         try TableFinder(mayListCustomers: mayListCustomers, limit: limit)
+            .contents(of: file, as: TableFile(name: file.shortName, path: file.name))
+    }
+
+    /// Returns the tables in a file that is known to list people, and so may have a single column.
+    package static func contents(ofList file: any ImportFile, limit: UnpackLimit) throws(Refusal) -> Contents {
+        try TableFinder(mayListCustomers: true, limit: limit, isList: true)
             .contents(of: file, as: TableFile(name: file.shortName, path: file.name))
     }
 
@@ -75,7 +83,7 @@ package struct TableFinder {
         // A plain list of email addresses or returned orders has no separator to detect.
         let mayBeList =
             try file.firstBytes(4_096).contains(UInt8(ascii: "@")) && mayListCustomers
-            || Table.meansRefunds(source.ownName)
+            || isList || Table.meansRefunds(source.ownName)
         guard let dialect = try Dialect.detect(text) ?? (mayBeList ? Dialect(separator: 0x2C) : nil) else {
             // An archive or a folder may have a note beside its tables.
             let isOneLine = try file.firstBytes(4_096).split { $0 == 0x0A || $0 == 0x0D }.count == 1

@@ -13,14 +13,17 @@ struct OptOutList {
     init(_ file: any ImportFile, _ limit: UnpackLimit) throws(Refusal) {
         name = file.shortName
         var sources: [Table] = []
-        for table in try TableFinder.contents(of: file, mayListCustomers: true, limit: limit).tables {
+        for table in try TableFinder.contents(ofList: file, limit: limit).tables {
             let found = try read(table)
             if !found.isEmpty && !table.isContinuation { sources.append(table) }
             addresses += found
         }
         addresses = Set(addresses).sorted()
         if addresses.isEmpty {
-            throw Refusal("--opt-outs: \(name) has no email address. If nobody has opted out, leave the option out")
+            throw Refusal(
+                "--opt-outs: \(name) has no email address. To opt out by id, pass --customers a table with the columns "
+                    + "customer_id and unsubscribed (docs/people/consent.md). If nobody has opted out, leave the option out"
+            )
         }
         // Mailchimp's export of an audience is an archive that has the subscribers too.
         if sources.count > 1 {
