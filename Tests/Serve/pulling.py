@@ -326,6 +326,18 @@ def test_a_restore_erases_nobody_for_a_lost_anonymisation(shop: Shop) -> None:
         expect_only_a_later_request_to_erase(woo)
 
 
+def test_a_restore_keeps_the_spared_orders(shop: Shop) -> None:
+    with PulledShop(shop, posts_storage=True) as woo:
+        switch_to_erase_after_retention(woo, erasure=ERASURE)
+        shop.start()
+        woo.check()
+        shop.rfmd(f"backup {shop.folder}/nightly")
+        shop.stop()
+        shop.data.rename(shop.folder / "lost")
+        shop.rfmd(f"restore {shop.folder}/nightly --exact --yes")
+        start_and_expect_erasure(woo, ANN)
+
+
 def test_without_a_pull_only_a_later_order_erases(shop: Shop) -> None:
     with PulledShop(shop) as woo:
         woo.input["anonymised_orders"] = "erase"

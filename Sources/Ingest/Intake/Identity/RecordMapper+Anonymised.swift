@@ -13,9 +13,6 @@ extension RecordMapper {
     /// Returns true if the owners under this name are such notes. They must neither expire nor be lost in a recount.
     package static func holdsAnonymisedNotes(_ source: String) -> Bool { source.hasSuffix(notesSuffix) }
 
-    /// Returns true if the owners under this name are the times of the inputs' switches.
-    package static func holdsAnonymisedSwitches(_ source: String) -> Bool { source == notesSuffix }
-
     /// Notes since when this input erases, or that it does not. Without this call, as in a replay, it has always done so.
     /// Returns true if it begins now, in which case its pull must read the history again.
     package func noteAnonymisedSwitch(now: Int64) -> Bool {

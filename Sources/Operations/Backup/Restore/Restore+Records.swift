@@ -166,8 +166,8 @@ extension Restore {
             var record = record
             switch record.intakeState {
             case nil, .group?, .placement?, .positions?, .readUntil?: return
-            // The input may have kept anonymised orders for a while since the backup.
-            case .owner(let source, _, _, _)? where RecordMapper.holdsAnonymisedSwitches(source) && !options.isRecount:
+            // The note with a time is the switch to `erase`, which may have been taken back for a while since the backup.
+            case .owner(let source, _, _, _?)? where RecordMapper.holdsAnonymisedNotes(source) && !options.isRecount:
                 return
             case .owner(_, _, let id?, _)? where id.withUnsafeBytes(isErased): record.value = OrderOwnerIndex.nobody
             // The id has returned since its erasure, but this order is the erased person's. The intake tells that by
