@@ -56,9 +56,9 @@ extension SenderSimulation {
         }
     }
 
-    /// Any message may be about someone who was erased after the backup. Message 0 is from the backup,
+    /// The restored queue may hold the message of someone who was erased after the backup. Message 0 is from the backup,
     /// and message 1 is new.
-    @Test func afterARestoreMessagesWaitForTheErasures() throws {
+    @Test func aMessageThatWasQueuedBeforeARestoreWaitsForTheErasures() throws {
         let simulation = try SenderSimulation(kind: .webhook)
         var erasures = KnownErasures(ErasurePolicy(within: 30 * CivilTime.millisecondsPerDay))
         simulation.erasures = { [unowned simulation] in
@@ -76,11 +76,11 @@ extension SenderSimulation {
 
         try simulation.add(1..<2, customers: 2)
         try simulation.runReadingRefusals(seconds: 4)
-        #expect(simulation.bodies.isEmpty)
+        #expect(simulation.requests.map(\.number) == [1])
 
         VersionsRecord(key: pause.confirmation.key, value: pause.confirmation.value, group: "").map(known.load)
         try simulation.runReadingRefusals(seconds: 4)
-        #expect(simulation.requests.map(\.number).sorted() == [0, 1])
+        #expect(simulation.requests.map(\.number) == [1, 0])
     }
 
     @Test(arguments: [KindName.klaviyo, .webhook]) func onlyAMarketingSystemLosesTheEvent(kind: KindName) throws {

@@ -1,10 +1,7 @@
 """What a restore says about a configuration that differs from the backup's, and what waits after a lost disk."""
 
-import time
-
 from adding import ask_cockpit
-from served_shop import Shop, expect, expect_words
-from silence import purchase
+from served_shop import Shop, expect_words
 
 
 def back_up_and_lose_the_disk(shop: Shop, **settings: object) -> None:
@@ -45,23 +42,3 @@ def test_the_plan_says_that_later_edits_stay(shop: Shop) -> None:
     change = {"kind": "tag", "name": "loyal", "definition": {"when": "orders_total > 5"}}
     ask_cockpit(shop, "/v1/edits", {"revision": 0, "changes": [change], "confirm": True})
     expect_words(shop.rfmd(preview), "KEEP the cockpit's 1 edit since the backup")
-
-
-def test_new_events_wait_until_the_erasures_are_repeated(shop: Shop) -> None:
-    back_up_and_lose_the_disk(shop, erasure={})
-    shop.rfmd("restore --yes")
-    shop.start()
-    shop.await_catch_up()
-
-    def announced() -> set[str]:
-        return {customer for customer, _ in shop.crm.moves()} & {"erased", "kept"}
-
-    for customer in "erased", "kept":
-        expect(shop.post(purchase(customer, int(time.time()))), 200)
-    shop.wait_for("the events", lambda: announced() or "kept" in shop.rfmd("deliver list crm --all"))
-    shop.rfmd("erase erased --yes")
-    shop.wait_for("the erasure", lambda: "erased" not in shop.rfmd("deliver list crm --all"))
-    expect(announced(), set())
-    shop.rfmd("resume --yes")
-    shop.wait_for("the other event", announced)
-    expect(announced(), {"kept"})

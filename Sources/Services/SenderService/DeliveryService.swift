@@ -202,7 +202,8 @@ package final class DeliveryService: Sendable {
                 }
                 let mayBePaused = try queue.wasRestored() || hasBackups
                 let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
-                let readsPause = readsLedger || watch != nil && destination.kind.isWebhook
+                let restoredAt = try queue.restoreTimeOfWaitingEvents()
+                let readsPause = readsLedger || watch != nil && restoredAt != nil
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsPause ? versions.start(isRequired: readsLedger && mayBePaused) : nil,

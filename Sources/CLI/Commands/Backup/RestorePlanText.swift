@@ -155,8 +155,8 @@ struct RestorePlanText {
         let editAdvice = plan.cannotRead("versions") ? outlook.adviceOnLostEdits : []
         let entryAdvice = plan.lacksPlaybookEntries ? outlook.adviceOnLostEntries : []
         let lost = source.hasNewerTopics ? "opt-outs" : "opt-outs and erasures"
-        let webhooks = configuration.erasure == nil ? "get new events at once" : "wait for 'rfmd resume' too"
-        let repeating = "Repeat the \(lost) since the backup, before you import orders. Webhooks \(webhooks)."
+        let repeating =
+            "Repeat the \(lost) since the backup. Do so before you import orders, because webhooks get new events at once."
         return [repeating] + outlook.playbooks + editAdvice + entryAdvice
     }
 

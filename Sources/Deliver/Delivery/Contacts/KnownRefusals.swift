@@ -39,9 +39,6 @@ package final class KnownRefusals: Sendable {
         set { access.withLock { $0.isRequired = newValue } }
     }
 
-    /// Whether the pause of a restore is in force, or the topic that would say so has not been read yet.
-    var mayBePausedByRestore: Bool { access.withLock { $0.readAt == nil } || pause.withLock { $0.holdsMarketing } }
-
     /// Decides by the event's consents, and by what its customer has refused since.
     func allows(_ event: OutputEvent, to destination: Destination) -> Bool {
         var consents = event.consents
@@ -52,14 +49,13 @@ package final class KnownRefusals: Sendable {
     /// Returns nil if the message may be sent now. A webhook without a body gets every event but the actions of those
     /// who refused.
     ///
-    /// With `mayLackErasures`, a restore may have brought erased customers back. Every message that an erasure would
-    /// delete then waits until the operator has repeated the erasures and ended the pause.
-    func outcome(of item: DeliveryQueue.Claimed, to destination: Destination, mayLackErasures: Bool, now: Int64)
+    /// A message that `mayBeErased` has come back with a backup, and the erasure of its customer may have been lost. It
+    /// waits until the operator has repeated the erasures and ended the pause.
+    func outcome(of item: DeliveryQueue.Claimed, to destination: Destination, mayBeErased: Bool, now: Int64)
         -> DeliveryOutcome?
     {
         let claim = item.claim
         let needsConsent = claim.isAction || destination.kind.reachesCustomers
-        let mayBeErased = mayLackErasures && claim.type?.outlivesErasure != true
         guard needsConsent || mayBeErased, !claim.customer.isEmpty else { return nil }
         let wait = DeliveryOutcome.later(
             due: now + min(max((now - claim.queuedAt) / 4, 250), 2_000), attempts: claim.attempts,

@@ -13,6 +13,14 @@ extension DeliveryQueue {
 
     package func wasRestored() throws(DatabaseFailure) -> Bool { try !offsets(in: "restored_offsets").isEmpty }
 
+    /// Returns the time of the restore, if events that came back with the backup are still waiting.
+    package func restoreTimeOfWaitingEvents() throws(DatabaseFailure) -> Int64? {
+        guard let time = try value(of: .repeatsUntil), let oldest = try oldestEventQueuedAt(in: 0...Int64.max) else {
+            return nil
+        }
+        return oldest <= time ? time : nil
+    }
+
     /// Records that this file is an old copy, so that the receiver may already have any event from before `now`.
     package func noteRestore(deduplicates: Bool, now: Int64) throws(DatabaseFailure) {
         try set(deduplicates ? .repeatsUntil : .inDoubtUntil, to: now)

@@ -24,6 +24,12 @@ struct Claim: Sendable {
     /// expire or be withdrawn. This is false for the withdrawal itself.
     var isAction: Bool { type == .actionDue }
     var isWithdrawal: Bool { type == .actionWithdrawn }
+
+    /// Whether the message has come back with a backup, and an erasure of its customer would delete it.
+    func mayBeErased(restoredAt: Int64?) -> Bool {
+        guard let restoredAt else { return false }
+        return queuedAt <= restoredAt && type?.outlivesErasure != true
+    }
 }
 
 /// The outcome of an attempt to send a message.

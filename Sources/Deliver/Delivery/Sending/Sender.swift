@@ -38,6 +38,8 @@ final class Sender {
     private let refusals: KnownRefusals?
     /// Keeps messages about erased customers from being sent. It is nil if erasure is not configured.
     private var erasure: ErasureGuard?
+    /// With erasure, the time up to which the queue's messages have come back from a backup.
+    private let restoredAt: Int64?
     private var inboxes: InboxGuard?
     /// Whether the bytes of deleted messages still have to be removed from the queue's file. No new request is prepared
     /// until that is done.
@@ -81,6 +83,7 @@ final class Sender {
         (self.destination, self.queue, self.transport) = (destination, queue, transport)
         (self.now, self.report, self.actionsReadAt, self.refusals) = (now, report, actionsReadAt, refusals)
         (erasure, self.inboxes) = (erasures.map { ErasureGuard($0) }, inboxes)
+        restoredAt = try erasures == nil ? nil : queue.restoreTimeOfWaitingEvents()
         resolver = lookup.map { ContactResolver($0, for: destination, report: report) }
         let kind = destination.kind.implementation
         (eventKind, chatKind) = (kind as? any EventKind.Type, kind as? any ChatKind.Type)
@@ -165,8 +168,6 @@ final class Sender {
 
     // MARK: Erasure
 
-    private var mayLackErasures: Bool { erasure != nil && refusals?.mayBePausedByRestore == true }
-
     private func applyErasures() throws(DatabaseFailure) {
         // The buffer was checked against the previous list of erased customers, and may hold an erased customer's
         // contact.
@@ -219,7 +220,8 @@ final class Sender {
             let outcome: DeliveryOutcome? =
                 delay.map { .later(due: $0.due, attempts: claim.attempts, reason: $0.reason) }
                 ?? refusals?.outcome(
-                    of: (claim, message), to: destination, mayLackErasures: mayLackErasures, now: time)
+                    of: (claim, message), to: destination, mayBeErased: claim.mayBeErased(restoredAt: restoredAt),
+                    now: time)
             if let outcome { outcomes.append((claim, outcome)) }
             return outcome == nil
         }
@@ -283,7 +285,9 @@ final class Sender {
             buffer = (buffer + more)[...]
         }
         if refusals != nil && destination.kind.isMarketing || traits.messagesCustomers
-            || mayLackErasures || buffer.prefix(batchLimit).contains(where: \.claim.isAction)
+            || buffer.prefix(batchLimit).contains(where: {
+                $0.claim.isAction || $0.claim.mayBeErased(restoredAt: restoredAt)
+            })
         {
             buffer = try sendable(Array(buffer))[...]
         }
