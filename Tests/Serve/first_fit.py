@@ -129,12 +129,12 @@ def test_a_fit_waits_for_the_import_before_it(shop: Shop) -> None:
     expect_words(shop.rfmd("fit --output -"), "customers: 5000 ")
 
 
-def test_no_fit_is_applied_while_orders_are_unread(shop: Shop) -> None:
+def test_a_fit_warns_of_unread_orders(shop: Shop) -> None:
     open_shop(shop)
     shop.stop()
     (unread := shop.folder / "unread.ndjson").write_text(json.dumps(purchase("new", START)) + "\n")
     shop.rfmd(f"topic append shop.events < {unread}")
-    expect_words(shop.rfmd("fit --apply", status=1), "has not processed the backlog")
+    expect_words(shop.rfmd("fit --apply"), "has not processed the backlog")
     preview = shop.rfmd(f"fit --output {shop.folder}/fit.yaml")
     expect(("has not processed the backlog" in preview, "--apply" in preview), (True, False))
 

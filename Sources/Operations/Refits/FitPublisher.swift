@@ -37,10 +37,9 @@ package struct FitPublisher {
     // MARK: Manual actions
 
     package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
-        // A daemon refuses rules that the newest fit does not cover, so it may be unable to catch up without this one.
-        let isAwaited = try topic.read().fits.ignored(by: configuration.compiled) != nil
-        if let reason = try BacklogCheck.problem(configuration), !isAwaited {
-            throw TextFailure(text: "no fit was applied, because \(reason): try again once rfmd runs and has caught up")
+        // It only warns, because a stopped daemon may need this very fit in order to start.
+        if let reason = try? BacklogCheck.problem(configuration) {
+            reporter.notice("this fit may lack orders, because \(reason)")
         }
         defer { runner.reportWarnings(to: reporter.notice) }
         let report = try runner.fit(configuration, horizon: horizon)

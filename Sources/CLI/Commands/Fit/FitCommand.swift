@@ -32,7 +32,7 @@ enum FitCommand {
         } else {
             printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
         }
-        if let backlog { printError("rfmd fit: this fit lacks orders, because \(backlog)\n") }
+        if let backlog { printError("rfmd fit: this fit may lack orders, because \(backlog)\n") }
         nextStep(invocation, lacksOrders: backlog != nil || report.fit.customers == 0)
             .show(afterMachineOutput: isJSON || output == "-")
     }
