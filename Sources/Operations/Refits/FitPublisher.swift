@@ -39,7 +39,7 @@ package struct FitPublisher {
     package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
         // It only warns, because a stopped daemon may need this very fit in order to start.
         if let reason = try? BacklogCheck.problem(configuration) {
-            reporter.notice("this fit may lack orders, because \(reason)")
+            reporter.notice("this fit may lack orders, because \(reason)\n")
         }
         defer { runner.reportWarnings(to: reporter.notice) }
         let report = try runner.fit(configuration, horizon: horizon)
