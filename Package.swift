@@ -195,7 +195,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Intake", "Tables", "Import",
                 "Worker", "SnapshotStore", "Analysis", "History", "Reporting", "Settings", "Config", "Backup",
-                "Offline", "Folders", "Topics", "DeadLetters", "Refits", "Queries",
+                "Offline", "Folders", "Topics", "DeadLetters", "Refits", "Queries", "HTTPServer",
             ]),
         library(
             "Operations/Setup",

@@ -223,3 +223,13 @@ def test_the_same_export_in_another_zone(shop: Shop) -> None:
         orders = shop.totals()["ann"]
         shop.stop()
     assert orders == (1, 1_250), f"the order counts twice: {orders}"
+
+
+def test_an_export_right_after_an_import_has_every_address(shop: Shop) -> None:
+    shop.start(attributes={"email": "contact"})
+    rows = [f"{1000 + n},c{n},p{n}@shop.example,2025-03-{13 + n % 15},10.00\n" for n in range(5_000)]
+    export = shop.folder / "orders.csv"
+    export.write_text("Order ID,Customer ID,Email,Date,Total\n" + "".join(rows))
+    report = shop.rfmd(f"import {export} --send")
+    expect(shop.rfmd("query --csv").count("@shop.example"), 5_000)
+    assert "still reading" not in report, report

@@ -26,7 +26,7 @@ package enum BacklogCheck {
     }
 
     /// Returns a partition that still has unprocessed records after the timeout, or nil if the daemon has caught up.
-    private static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
+    package static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
         let client = configuration.brokers(instance: "fit")
         // Check the intake (the mapping and repartition stage) first, because its output is one of the topics checked
         // next.

@@ -132,7 +132,10 @@ enum ImportCommand {
                     try comparison ?? ImportComparison(importer, configuration, destination.live, options)
                 }
             }
-            if sends { sent = try imported.send(with: sender, to: destination, configuration, report: report) }
+            if sends {
+                sent = try imported.send(with: sender, to: destination, configuration, report: report)
+                report(ImportArrival.wait(configuration))
+            }
             isFitMissing = sends && !invocation.printsImportAsJSON && sender.isFitMissing
             let sendsSilentOrders = sends && !invocation.operands.isEmpty && !invocation.flags.contains("announce")
             suggestsAnnouncing = sendsSilentOrders && !invocation.printsImportAsJSON && sender.livesOnFiles

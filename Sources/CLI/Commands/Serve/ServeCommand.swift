@@ -161,10 +161,11 @@ enum ServeCommand {
         }
     }
 
-    /// Waits a while for the intake, so that the link does not open an empty cockpit.
+    /// Keeps the link from opening an incomplete cockpit. The intake gets extra time, because a first import is large.
     private static func awaitImportedOrders(_ configuration: Configuration) {
         guard let topics = try? LiveTopics(configuration, .terminal, forIdentity: true) else { return }
         _ = try? topics.reader.lag(in: topics.counts.partitions(of: configuration.outputs.requests), timeout: 60_000)
+        printError(ImportArrival.wait(configuration))
     }
 
     /// Says which day the cockpit shows of an old export. That depends on whether the shop lives on files.
