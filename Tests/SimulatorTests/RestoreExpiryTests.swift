@@ -66,7 +66,13 @@ import Worker
         #expect(message.contains("import --send") == (topic == World.outputs.events))
         #expect(world.published.isRestoring == (moment == .afterTheMarker))
 
-        let secondProblem = run("restore", in: world) { try $0.plan(file, former: former).run($0) }
+        var warnings = ""
+        let secondProblem = run("restore", in: world) { command in
+            let restore = try command.plan(file, former: former)
+            warnings = (restore.plan.doubts + restore.plan.notes).joined()
+            try restore.run(command)
+        }
         #expect(secondProblem == nil)
+        if topic == World.outputs.events { #expect(warnings.contains("import --send")) }
     }
 }

@@ -167,7 +167,7 @@ package final class Restore {
     /// `trimmed` names the topics in which the restore itself has deleted records.
     func checkGap(except trimmed: [String] = []) throws {
         let expired = try plan.gapWatch.expiredTopics(except: plan.recreatedTopics + trimmed)
-        // Once the marker is set, the next plan takes a deletion in `rfm.events` for this run's own, and is silent.
+        // Once the marker is set, the next plan takes a deletion in `rfm.events` for this run's own, and only notes it.
         let advice =
             expired.contains(topics.events) ? ", and then repeat any 'rfmd import --send' since \(backup.timeText)" : ""
         try require(

@@ -36,7 +36,7 @@ package struct RestorePlan {
     /// The topics that the restore reads, and of which the plan reports nothing missing.
     let gapWatch = GapWatch()
     package var mayLackInputs: Bool { !(losses + doubts).isEmpty }
-    /// What is left behind without affecting the state.
+    /// What else may be missing, but is no reason to pause actions.
     package private(set) var notes: [String] = []
     /// rfmd's own topics whose gap cannot be read.
     package private(set) var unreadable: [String] = []
@@ -155,9 +155,13 @@ package struct RestorePlan {
         unreadable = try backup.outputs.keys.sorted().filter {
             try !ignored.contains($0) && lacksGap($0, continuedIn: $0)
         }
-        if backup.topics["requests"] == nil, let events = backup.topics["events"], try lacksImports(events, in: origin)
-        {
-            doubts.append("imports since \(backup.timeText): repeat any 'rfmd import --send'")
+        if backup.topics["requests"] == nil, let events = backup.topics["events"] {
+            let advice = "imports since \(backup.timeText): repeat any 'rfmd import --send'"
+            switch try imports(in: events, of: origin) {
+            case .intact: break
+            case .probablyCopied: notes.append(advice)
+            case .possiblyLost: doubts.append(advice)
+            }
         }
         guard let requests = backup.topics["requests"], backup.sources[requests] != nil,
             try lacksGap(requests, continuedIn: options.topics.requests)
@@ -200,26 +204,33 @@ package struct RestorePlan {
         return try origin.first(in: partition, from: start, where: { $0.key == key }) != nil
     }
 
-    /// Returns true if `rfm.events` may have lost an import of the gap. Without `rfm.requests`, it has the only copy.
-    private func lacksImports(_ events: String, in origin: any RestoreCluster) throws -> Bool {
-        guard let from = originOffsets[events] else { return true }
+    private enum Imports {
+        case intact, possiblyLost
+        /// An interrupted restore trims the topic only after it has appended the imports again. Any other deletion
+        /// looks the same, however.
+        case probablyCopied
+    }
+
+    /// Finds out whether `rfm.events` still has the imports of the gap. Without `rfm.requests`, it has the only copy.
+    private func imports(in events: String, of origin: any RestoreCluster) throws -> Imports {
+        guard let from = originOffsets[events] else { return .possiblyLost }
         // A later restore or recount may have recreated the topic. Once it has been trimmed, its offsets can look like
         // those that the backup saw.
-        if replacesLaterGenesis && origin.id == cluster.id { return true }
-        // An interrupted restore has trimmed the topic, but only after it had appended the imports again.
+        if replacesLaterGenesis && origin.id == cluster.id { return .possiblyLost }
         func isInterrupted(on cluster: any RestoreCluster) throws -> Bool {
             try !cluster.partitions(of: options.topics.versions).isEmpty
                 && RestoreMarker.problem(group: options.group, in: options.topics.versions, cluster.reader) != nil
         }
-        if try !gapWatch.findsGap(in: events, from: from, on: origin) && !isInterrupted(on: origin) { return true }
+        let inOrigin: Imports = try gapWatch.findsGap(in: events, from: from, on: origin) ? .intact : .probablyCopied
+        if try inOrigin != .intact && !isInterrupted(on: origin) { return .possiblyLost }
         // After an earlier move, the gap continues in the restored cluster.
         guard origin.id != cluster.id, try !cluster.partitions(of: options.topics.deadLetters).isEmpty else {
-            return false
+            return inOrigin
         }
         let starts = try cluster.offsets(in: options.topics.events, at: .min)
-        if starts.max() != 0 { return try !isInterrupted(on: cluster) }
+        if starts.max() != 0 { return try isInterrupted(on: cluster) ? .probablyCopied : .possiblyLost }
         gapWatch.watch(options.topics.events, from: starts, on: cluster)
-        return false
+        return inOrigin
     }
 
     private static let overlap = ". Orders read twice count once, but clicks may count twice"
