@@ -68,7 +68,9 @@ import Worker
             #expect(retention.problem(["rfm.profiles": slow])?.contains("--add-config \(key)=") == true)
         }
         #expect(retention.tieringWarning(created) == nil)
-        #expect(retention.tieringWarning(["rfm.intake": ["redpanda.remote.write": "true"]]) != nil)
+        let tiered = ["cleanup.policy": "compact", "redpanda.remote.write": "true"]
+        #expect(retention.tieringWarning(["rfm.intake": tiered]) != nil)
+        #expect(retention.tieringWarning(["rfm.versions": tiered]) == nil)
         created["rfm.identity"]?["retention.ms"] = "-1"
         #expect(retention.problem(created)?.contains(/--add-config retention.ms=\d+$/) == true)
         #expect(KafkaRequirements(configuration).text.contains("Delete --topic rfm.journal --topic rfm.events"))

@@ -15,8 +15,6 @@ extension OutputTopics {
 package struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
-    /// The compacted topics that hold ids.
-    private let compacted: [String]
     private let bootstrap: String
     /// How long a record stays in the intake's output topic, in ms. The intake is the mapping and repartition stage.
     /// That topic has unlimited retention, and rfmd trims it. This delay covers the time until rfmd has deleted the
@@ -29,7 +27,6 @@ package struct ErasureRetention: Sendable {
         let snapshots = configuration.settings.snapshots
         self.policy = policy
         outputs = configuration.outputs
-        compacted = [outputs.intake] + (configuration.version.writesProfiles ? [outputs.profiles] : [])
         bootstrap = configuration.settings.kafka.bootstrap
         trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
     }
@@ -37,12 +34,15 @@ package struct ErasureRetention: Sendable {
     /// How long a topic that is neither compacted nor trimmed keeps its records, in ms.
     private var recordRetention: Int64 { min(14 * CivilTime.millisecondsPerDay, policy.within / 2) }
 
+    /// The name does not decide, because an input may have the name of the profiles while those are off.
+    private func isCompacted(_ configuration: [String: String]) -> Bool { configuration["cleanup.policy"] == "compact" }
+
     /// Returns the settings for one of rfmd's own topics. The result is empty for topics that hold no ids.
-    private func settings(of topic: String, isCompacted: Bool) -> [(String, String)] {
+    private func settings(of topic: String, _ configuration: [String: String]) -> [(String, String)] {
         if outputs.withoutIDs.contains(topic) { return [] }
         let (period, day) = (policy.period, CivilTime.millisecondsPerDay)
         var values: [(String, Int64)] = [("segment.ms", topic == outputs.intake ? min(period, 3_600_000) : period)]
-        if isCompacted {
+        if isCompacted(configuration) {
             values.append(("max.compaction.lag.ms", period))
             values.append(("delete.retention.ms", min(period, day)))
         } else if topic != outputs.events {
@@ -53,9 +53,7 @@ package struct ErasureRetention: Sendable {
     }
 
     package func applied(to topic: TopicSpecification) -> TopicSpecification {
-        // The name does not decide, because an input may have the name of the profiles while those are off.
-        let isCompacted = topic.configuration.contains { $0.0 == "cleanup.policy" && $0.1 == "compact" }
-        let added = settings(of: topic.name, isCompacted: isCompacted)
+        let added = settings(of: topic.name, Dictionary(topic.configuration) { $1 })
         var result = topic
         result.configuration = topic.configuration.filter { old in !added.contains { $0.0 == old.0 } } + added
         return result
@@ -72,7 +70,7 @@ package struct ErasureRetention: Sendable {
         if topics.isEmpty { return nil }
         let commands = topics.map { topic -> String in
             // A managed service may reject the whole command for a setting that it fixes, even at the same value.
-            let changed = settings(of: topic, isCompacted: compacted.contains(topic))
+            let changed = settings(of: topic, configurations[topic] ?? [:])
                 .filter { configurations[topic]?[$0.0] != $0.1 }
             let values = changed.map { "\($0.0)=\($0.1)" }.joined(separator: ",")
             return "kafka-configs.sh --bootstrap-server \(ShellText.word(bootstrap)) --alter --entity-type topics "
@@ -86,9 +84,8 @@ package struct ErasureRetention: Sendable {
     /// Returns a warning if Redpanda uploads a compacted topic that holds ids. This is no refusal, because the
     /// outcome depends on the version of Tiered Storage, and on whether the cluster has it enabled.
     package func tieringWarning(_ configurations: [String: [String: String]]) -> String? {
-        guard let topic = compacted.first(where: { configurations[$0]?["redpanda.remote.write"] == "true" }) else {
-            return nil
-        }
+        let uploaded = configurations.filter { isCompacted($0.value) && $0.value["redpanda.remote.write"] == "true" }
+        guard let topic = uploaded.keys.sorted().first(where: { !outputs.withoutIDs.contains($0) }) else { return nil }
         return "'\(topic)' has redpanda.remote.write=true, so erased ids can stay in object storage, where "
             + "compaction may not reach them: turn Tiered Storage off for this topic"
     }
@@ -100,7 +97,7 @@ package struct ErasureRetention: Sendable {
             return value
         }
         if topic == outputs.intake { return limit("max.compaction.lag.ms") > policy.within / 2 }
-        if compacted.contains(topic) {
+        if isCompacted(configuration) {
             // The tombstone names the id too, and only a second compaction removes it.
             return max(limit("max.compaction.lag.ms"), limit("delete.retention.ms")) > policy.within / 5
         }
