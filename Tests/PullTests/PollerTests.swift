@@ -179,9 +179,6 @@ private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil)
         rig.source.orders = [annsOrder(1, "completed"), annsOrder(2, "checkout-draft"), annsOrder(3, "pending"), new]
         // The mapper skips the first of these as free, and rejects the second.
         rig.source.orders += [annsOrder(5, "completed", total: "0"), annsOrder(6, "completed", total: "much")]
-        let (written, whole) = (try rig.run(after: week), String(decoding: new.value, as: UTF8.self))
-        #expect(written.filter { $0.contains("customer_id") || $0.contains("ann@") } == [whole])
-        // If only the address was erased, the account may be somebody else's.
-        if erasedID == "7" { #expect(written == [whole]) }
+        #expect(try rig.run(after: week) == [String(decoding: new.value, as: UTF8.self)])
     }
 }

@@ -191,23 +191,6 @@ def test_an_erased_address_does_not_return_with_its_account(shop: Shop) -> None:
         assert ANN not in str(woo.records(TOPIC))
 
 
-def test_a_refund_reaches_somebody_who_shared_an_erased_address(shop: Shop) -> None:
-    with PulledShop(shop) as woo:
-        woo.place(ANN, 700, account=7, at=woo.ago(9))
-        shared = woo.place(ANN, 900, account=8, at=woo.ago(8))
-        woo.accounts.clear()
-        woo.exceptions = {ANN: None, "7": (1, 700), "8": (1, 900)}
-        woo.start(erasure=ERASURE)
-        woo.check()
-        expect_words(shop.rfmd("erase 7 --yes"), ANN)
-        before = woo.written()
-        woo.refund(shared, 300)
-        woo.exceptions |= {"7": None, "8": (1, 600)}
-        woo.check()
-        later = str(woo.records(TOPIC)[before:])
-        assert "-3.00" in later and ANN not in later and "Ann" not in later, later
-
-
 def switch_to_erase_after_retention(woo: PulledShop, **settings: object) -> None:
     """A retention period has anonymised one of Ben's two orders. It leaves the shop stopped."""
     old, *_ = (woo.place(email, 700, at=woo.ago(days)) for email, days in [(BEN, 90), (BEN, 9), (ANN, 8), (CY, 7)])

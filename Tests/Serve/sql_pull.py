@@ -291,21 +291,6 @@ def test_an_edited_mapping_counts_the_rejected_rows(shop: Shop, till: SQLTill) -
     expect_words(shop.rfmd("status"), "no live order yet")
 
 
-@on_both_servers
-def test_a_refund_reaches_a_card_with_an_erased_address(shop: Shop, till: SQLTill) -> None:
-    till.sell([1], days_ago=30)
-    till.start(query=till.query(email="CASE WHEN card < 3 THEN 'ann@example.org' END"))
-    till.check()
-    shared = till.sell([2])
-    till.check()
-    expect_words(shop.rfmd("erase 1 --yes"), "ann@example.org")
-    till.erased_cards.add(1)
-    before = till.written()
-    till.edit(shared, refunded=300)
-    till.check()
-    assert "ann@example.org" not in str(till.read_topic()[before:])
-
-
 # Values
 
 

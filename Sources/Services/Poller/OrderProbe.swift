@@ -42,17 +42,6 @@ final class OrderProbe {
         }
     }
 
-    /// Returns what may be stored of an order: all of it, the order without its buyer, or nothing.
-    func storablePart(of value: [UInt8], readAt: Int64) -> [UInt8]? {
-        guard mayBeErased(value, readAt: readAt) else { return value }
-        let reduced = map(value, readAt: readAt) { outcome -> [UInt8]? in
-            guard case .events = outcome else { return nil }
-            return mapper.withholdingBuyer(of: value)
-        }
-        guard let reduced, !isRejected(reduced, readAt: readAt) else { return nil }
-        return reduced
-    }
-
     /// The mapper borrows the value, so only `body` may ask it about the record.
     private func map<Answer>(_ value: [UInt8], readAt: Int64, _ body: (RecordMapper.Outcome) -> Answer) -> Answer {
         value.withUnsafeBytes { value in

@@ -150,24 +150,24 @@ final class PullWriter {
             return nil
         }
         let treatment = reading.treatment(of: order, row, cursor: mark.cursor)
-        guard treatment != .leftToPoll, let value = storablePart(of: order, reading) else {
+        guard treatment != .leftToPoll, mayWrite(order, reading) else {
             if findsDeletions { try onDisk(store.save(seen: seen, of: order.id)) }
             return nil
         }
         let dates = reading.dates(of: order, row)
         let newRow = PulledOrderStore.Row(digest: digest, dated: dates.dated, seen: seen)
         try onDisk(store.save(newRow, of: order.id, placedAt: order.placedAt, batch: mark.batch + 1))
-        return (value, dates.header, treatment == .backfill, reading.isReread(of: order, mark))
+        return (order.value, dates.header, treatment == .backfill, reading.isReread(of: order, mark))
     }
 
-    private func storablePart(of order: PulledOrder, _ reading: Reading) -> [UInt8]? {
-        if reading.purpose == .removal { return order.value }
+    private func mayWrite(_ order: PulledOrder, _ reading: Reading) -> Bool {
+        if reading.purpose == .removal { return true }
         if order.value.count > maxRecordBytes - Self.overheadBytes {
             ports.logger.warning(
                 .pullOrderSkipped, "an order is too large", [("topic", input.topic), ("order", order.id)])
-            return nil
+            return false
         }
-        return probe.storablePart(of: order.value, readAt: reading.time)
+        return !probe.mayBeErased(order.value, readAt: reading.time)
     }
 
     private func send(_ record: Record) throws(TransportFailure) {

@@ -11,7 +11,7 @@ extension RecordMapper {
     func writeRow(_ rule: MappingRule, _ status: String, _ index: Int, of count: Int) throws(Rejection) -> SkipReason? {
         guard let id = try fields.identifier(rule, .orderID) else { throw fields.missing(rule, .orderID) }
         let hasBuyer = try fields.identifier(rule, .customerID) != nil
-        if status == "pending" || status == "counts" && !hasBuyer && !isBuyerWithheld,
+        if status == "pending" || status == "counts" && !hasBuyer,
             owners.owner(of: fields.bytes(id), source: countedRows) != nil,
             let order = try orderID(rule), countsOnlyHere(order, isUnpaid: status == "pending")
         {

@@ -5,8 +5,6 @@ import Codec
 struct UsedPaths {
     /// The paths of all conditions and fields. They do not include `each`, which is not relative to an event.
     let all: [RecordPath]
-    /// The paths that decide whether and how an event counts.
-    let essential: [RecordPath]
     /// True if any path refers to the record key, in which case the key must be decoded too.
     let readsKey: Bool
     /// True if a record is rejected when its key cannot be decoded. Otherwise the key counts as missing, because it
@@ -32,7 +30,6 @@ struct UsedPaths {
         for condition in conditions.joined() { essential += condition.allPaths }
         let isKeyEssential = (mapping.eventPaths + essential).contains { $0.root == .key }
         let isKeySupplementary = supplementary.contains { $0.root == .key }
-        self.essential = essential
         all = essential + supplementary
         readsKey = isKeyEssential || isKeySupplementary
         requiresKey = isKeyEssential
