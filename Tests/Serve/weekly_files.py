@@ -266,10 +266,8 @@ def test_a_price_beside_tax_loses_no_quantity_silently(shop: Shop) -> None:
     for options, total in totals.items():
         result = run(shop, table, f"--compare {options}")
         expect((counts(result)[0], "may be a unit price" in result["report"]), ((2, total), False))
-    (question,) = run(shop, table, "--compare", status=1)["questions"]
-    expect([each["name"] for each in question["choices"]], ["Price times Quantity", "Price + Tax + Shipping"])
-    # Two units may well cost 10.00 together.
-    expect_words(run(shop, table.replace("9.99", "10.00"), "--compare")["report"], "'Price' may be a unit price")
+    # Two units may well cost 9.99 together, so a script that imports such files must not stop.
+    expect_words(run(shop, table, "--compare")["report"], "'Price' may be a unit price")
 
 
 def test_a_count_of_items_beside_a_fixed_price_raises_a_warning(shop: Shop) -> None:

@@ -21,7 +21,7 @@ extension ColumnFinder {
         warnOfOfferPrices(in: rows, &columns)
         warnOfAbbreviatedDiscount(&columns)
         guard factor != nil || singleColumn(of: columns) != nil else {
-            return try checkPriceInSum(amount, in: rows, &columns)
+            return checkPriceInSum(amount, in: rows, &columns)
         }
         if let factor { try checkUnitPrice(amount, factor, in: rows, &columns) }
         // A reading that deducts a discount is expected to have a lower column beside it.
@@ -75,7 +75,7 @@ extension ColumnFinder {
     }
 
     /// Doubts a price that was taken for the total of its line only because tax or shipping stands beside it.
-    private func checkPriceInSum(_ price: Int, in rows: [Int], _ columns: inout Columns) throws(Refusal) {
+    private func checkPriceInSum(_ price: Int, in rows: [Int], _ columns: inout Columns) {
         // Amazon's `item-price` is always the total of its line.
         guard !columns.hasStatedSum, !isSpecified(.quantity), !itemTotals.contains(price),
             names[price].text != "item-price", let factor = columns.quantity ?? possibleQuantity(beside: columns),
@@ -85,9 +85,6 @@ extension ColumnFinder {
         guard pairs.contains(where: { $0.0 > 1 }), !risesInProportion(pairs) else { return }
         let product = Columns.Amount.product(price: price, quantity: factor)
         let reason = "'\(names[price].text)' may be a unit price, but is not multiplied by '\(names[factor].text)'"
-        let isStrong =
-            names[price].has(.unit) || !dividesEvenly(pairs) || unitPriceEvidence(price, factor, in: rows) == .strong
-        if isStrong && columns.quantity != nil { throw refusal(reason, [product, columns.amount]) }
         let advice = Question.amount(in: table, among: [product]).advice
         columns.doubts.append(Doubt(.quantity, column: names[price].text, "\(reason). If it is, pass \(advice)."))
     }
