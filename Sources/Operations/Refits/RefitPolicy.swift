@@ -54,7 +54,7 @@ package struct RefitPolicy {
     func objection(to fit: Fit) -> String? {
         if let reason = fit.reasonNotToApply(for: configuration.rules) { return reason }
         guard let inForce, inForce.fit.hasStatistics(for: configuration.rules),
-            fit.statistics.values.allSatisfy({ $0 == nil })
+            !fit.hasStatistics(for: configuration.rules)
         else { return nil }
         return "the rules would lose all their statistics, because too few customers have ordered in the last "
             + "\(Statistic.populationDays) days"
