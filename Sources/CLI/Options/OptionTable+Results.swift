@@ -35,7 +35,7 @@ extension OptionTable {
             Option("cost", "AMOUNT", help: "the cost per recipient, such as 0.02"),
             Option(
                 "cost-per-order", "AMOUNT",
-                help: "the cost of each recipient's order, beyond the margin lost to its discount"),
+                help: "the cost per order: 6 for a deducted coupon of 10 at a gross margin of 40%"),
             input,
         ] + exportOptions, operands: "[NAME|add NAME LIST|set NAME|remove NAME|measure LIST FILE...]",
         operandCount: 0...10_000)
