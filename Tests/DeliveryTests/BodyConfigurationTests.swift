@@ -76,8 +76,10 @@ import Webhooks
     }
 
     @Test(arguments: [
-        ("body: [1], events: warnings", true), ("body: [1], events: tier, causes: deadline", true),
-        ("body: [1], events: tier, causes: event", false), ("body: [1]", false),
+        ("body: [1], contact: email, events: warnings", true),
+        ("body: [1], contact: email, events: tier, causes: deadline", true),
+        ("body: [1], contact: email, events: tier, causes: event", false), ("body: [1], contact: email", false),
+        ("body: [1], events: warnings", false),
         ("headers: { A: b }, events: warnings, causes: deadline", false),
     ])
     func aShopThatWaitsForOrdersSendsCustomersNoEventOfATimer(keys: String, isRefused: Bool) {

@@ -54,7 +54,7 @@ struct BodyCheck {
                 "set 'contact' to the one that receives the message: \(body.contacts.joined(separator: ", "))")
         }
         for playbook in settings.playbooks { check(playbook, fills: body, of: destination.name.value) }
-        if settings.contact.waitsForOrders != nil { checkTimers(destination) }
+        if settings.contact.waitsForOrders != nil && destination.contact != nil { checkTimers(destination) }
     }
 
     /// Only campaigns wait for missing orders. A timer's plain event would tell a customer who has bought that they are
