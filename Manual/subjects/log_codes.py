@@ -8,8 +8,6 @@ from .common import Node, Regions, SourceError, item, read, require_same, swift
 DATA = "Manual/subjects/log_codes.toml"
 CASE = re.compile(r'^\s+case (\w+)(?: = "(\w+)")?', re.M)
 LEVEL = "(error|warning|notice|info|debug)"
-# The sections whose names in the source describe only some of their codes.
-HEADINGS = {"Fits": "Fits and edits"}
 
 
 def priorities(declarations: str) -> dict[str, str]:
@@ -45,8 +43,7 @@ def regions() -> Regions:
     require_same(logged, texts, DATA)
     lines = []
     for section in declarations.split("// MARK: ")[1:]:
-        name = section.splitlines()[0].partition(" (")[0]
-        heading = HEADINGS.get(name, name)
+        heading = section.splitlines()[0].partition(" (")[0]
         codes = sorted(spelling or case for case, spelling in CASE.findall(section))
         lines += [f"## {heading}", "", *(entry(code, logged[code], texts[code]) for code in codes), ""]
     return {"codes": lines}

@@ -88,7 +88,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case inputsUnavailable = "inputs_unavailable"
     case inputsAvailable = "inputs_available"
 
-    // MARK: Fits (parameters estimated from the order history)
+    // MARK: Fits and edits
 
     case fitInForce = "fit_in_force"
     case revisionRead = "revision_read"
