@@ -5,6 +5,7 @@ import time
 import urllib.parse
 from collections.abc import Iterator
 
+import delivery_checks
 import state_checks
 from audit import Audit
 from installation import Installation
@@ -29,7 +30,8 @@ def add_callers(site: Installation, shop: Shop, audit: Audit) -> None:
     kept = caller(shop, ("Renée", "Martin"), "+442079460104")
     site.await_second_after(time.time())
     duplicate = caller(shop, ("Renée", "D'Arcy"), "+442079460103", "renee darcy", "0044 20 7946 0103")
-    audit.only(state_checks.purchases, search)
+    # The later address wins too, so Klaviyo must get the kept account's tier before the merge.
+    audit.only(state_checks.purchases, search, delivery_checks.profiles)
     kept.name, kept.phone = duplicate.name, duplicate.phone
     shop.merge(duplicate, kept)
     shop.redact(leaver)
