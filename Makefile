@@ -54,7 +54,7 @@ PREFIX ?= /usr/local
 SYSCONFDIR ?= /etc
 BINARY ?= .build/release/rfmd
 
-.PHONY: run dev build manual reference profile check test test-all test-release long build-tests page screenshots browser shop simulate chaos soak fuzz sanitize packages deps packages-test packages-lint install uninstall deb deb-test image-test format lint
+.PHONY: run dev build manual reference profile check test test-all test-release long build-tests released page screenshots browser shop simulate chaos soak fuzz sanitize packages deps packages-test packages-lint install uninstall deb deb-test image-test format lint
 
 # Runs the demo, or explores FILE, and passes OPTIONS on. Both also work if the manual cannot be rendered.
 ifeq ($(origin FILE),command line)
@@ -121,7 +121,8 @@ test: packages-test
 	env -u KAFKA_HOME -u RFMD_TEST_DATA RFMD_BINARY=$(DEVELOPMENT)/rfmd RFMD_TEST_QUICK=1 \
 	    python3 -B Tests/run.py $(DEVELOPMENT) --parts code oracle simulator serve
 else
-test: packages-test $(if $(filter Page%,$(ONLY)),browser) $(if $(filter PageManual,$(ONLY)),manual)
+test: packages-test $(if $(filter Page%,$(ONLY)),browser) $(if $(filter PageManual,$(ONLY)),manual) \
+    $(if $(filter Upgraded%Shop,$(ONLY)),released)
 	@export RFMD_TESTS="$(call targets,$(ONLY))"; $(call debug-build,--build-tests)
 	RFMD_BINARY=$(DEVELOPMENT)/rfmd python3 -B Tests/run.py $(DEVELOPMENT) --only $(ONLY)
 endif
@@ -129,7 +130,7 @@ endif
 check: lint test
 
 # PART chooses some of these parts. The part `build` only builds, and every other part builds what is missing.
-RELEASE_PARTS := build code oracle simulator serve log kafka served-shop kafka-shop woo-shop
+RELEASE_PARTS := build code oracle simulator serve log kafka served-shop kafka-shop woo-shop upgrade
 ALL_PARTS := $(RELEASE_PARTS) browser seeds
 # Returns the chosen ones among the parts $(1). Those are all of them, unless PART or ONLY is set.
 parts = $(or $(PART),$(if $(ONLY),,$(1)))
@@ -159,16 +160,35 @@ endif
 build-tests: packages-test
 	@export RFMD_TESTS=all; $(call optimised-build,--build-tests)
 
-test-all: $(if $(filter code,$(call parts,$(ALL_PARTS))),lint) \
+# Builds the release from which the part `upgrade` starts, once and without optimisation. Only its binary is kept.
+RELEASED := .build/released/rfmd-0.5.0
+RELEASED_COMMIT := b7efa732
+RELEASED_TREE := .build/released/tree
+released: packages
+	@git cat-file -e '$(RELEASED_COMMIT)^{commit}' 2>/dev/null || { \
+	    echo "the upgrade test needs release 0.5.0, but this checkout lacks its commit $(RELEASED_COMMIT):" \
+	        "use a full clone ('git fetch --unshallow'), or name the other parts in PART" >&2; exit 1; }
+	@test -x $(RELEASED) || $(MAKE) --no-print-directory $(RELEASED)
+
+$(RELEASED):
+	rm -rf $(RELEASED_TREE) && mkdir -p $(RELEASED_TREE)
+	set -o pipefail; git archive $(RELEASED_COMMIT) | tar -x -C $(RELEASED_TREE)
+	cd $(RELEASED_TREE) && swift build --product rfmd --disable-index-store -Xswiftc -Onone -Xswiftc -Xfrontend -Xswiftc -gnone
+	mv $(RELEASED_TREE)/.build/debug/rfmd $@
+	rm -rf $(RELEASED_TREE)
+
+RELEASED_IF_NEEDED := $(if $(filter upgrade Upgraded%Shop,$(call parts,$(RELEASE_PARTS)) $(ONLY)),released)
+
+test-all: $(if $(filter code,$(call parts,$(ALL_PARTS))),lint) $(RELEASED_IF_NEEDED) \
     $(if $(filter browser Page%,$(call parts,$(ALL_PARTS)) $(ONLY)),browser manual) build-tests
 	RFMD_BINARY=$(OPTIMISED)/rfmd $(call run-parts,$(ALL_PARTS))
 
 # Runs the tests against the release binary, including the limits on instructions and allocations per event.
-test-release: build build-tests
+test-release: $(RELEASED_IF_NEEDED) build build-tests
 	RFMD_BINARY=.build/release/rfmd RFMD_TEST_RELEASE=1 $(call run-parts,$(RELEASE_PARTS))
 
 # Does what `make test-release` does, but with the long form of each test, and with the tests that only it runs.
-long: build build-tests
+long: $(RELEASED_IF_NEEDED) build build-tests
 	RFMD_BINARY=.build/release/rfmd RFMD_TEST_RELEASE=1 RFMD_TEST_LONG=1 $(call run-parts,$(RELEASE_PARTS))
 
 # Tests the cockpit's page in a browser: every view, state, language, theme and width. URL is the sign-in link of a
@@ -189,7 +209,7 @@ browser:
 # Runs the reference shop alone, with OPTIONS such as --long. Without KAFKA_HOME, or with --serve, it runs under `rfmd serve`.
 # If BINARY is given, it runs that file instead of building.
 SHOP := $(RECEIVERS)/bin/python -B Tests/Shop/story.py
-shop: packages-test $(if $(filter file,$(origin BINARY)),dev)
+shop: packages-test $(if $(filter --upgrade,$(OPTIONS)),released) $(if $(filter file,$(origin BINARY)),dev)
 	RFMD_BINARY=$(if $(filter file,$(origin BINARY)),$(DEVELOPMENT)/rfmd,$(BINARY)) $(SHOP) $(OPTIONS)
 
 # Runs SEEDS seeds from FIRST on all cores, or one SEED with its trace. MUTATION adds a deliberate bug (docs/development/simulation.md).

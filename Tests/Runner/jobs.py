@@ -99,6 +99,8 @@ def shop_jobs() -> list[Job]:
         Job("WooCommerceShop", "woo-shop", Kind.WAITS, [*whole, "--woocommerce"]),
         Job("BriefKafkaShop", "kafka-shop", Kind.SHOP, [*story, "--brief"], needs="KAFKA_HOME"),
         Job("BriefServedShop", "serve", Kind.SHOP, [*story, "--brief", "--serve"]),
+        Job("UpgradedKafkaShop", "upgrade", Kind.SHOP, [*story, "--upgrade"], needs="KAFKA_HOME"),
+        Job("UpgradedServedShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "--serve"]),
     ]
 
 

@@ -14,6 +14,8 @@ class Audit:
     def __init__(self, site: Installation, ledger: Ledger, patience: float) -> None:
         self.site, self.ledger, self.patience = site, ledger, patience
         self.checks: list[Check] = [self.left_alone]
+        # The checks that need a newer release than the running one.
+        self.skipped: list[Check] = []
         # For each barred address, the length of Klaviyo's log at the first audit after the refusal or the erasure.
         self.barred_since: dict[str, int] = {}
 
@@ -28,6 +30,8 @@ class Audit:
         """Runs just these checks, for a step within a scene."""
         end = time.monotonic() + self.patience
         for check in checks:
+            if check in self.skipped:
+                continue
             began = time.monotonic()
             while (lines := self.disagreements(check)) and time.monotonic() < end:
                 time.sleep(1)

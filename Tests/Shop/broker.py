@@ -32,6 +32,9 @@ class Reader:
         }
         self.consumer = kafka.Consumer(self.settings)
 
+    def names(self) -> list[str]:
+        return sorted(self.consumer.list_topics(timeout=TIMEOUT).topics)
+
     def partitions(self, topics: list[str]) -> list[kafka.TopicPartition]:
         known = self.consumer.list_topics(timeout=TIMEOUT).topics
         return [

@@ -49,16 +49,18 @@ def reload(site: Installation, name: str, *new_playbooks: dict) -> str:
     return site.run("rfmd reload --config rfmd.yaml")
 
 
-def call(site: Installation, shop: Shop, audit: Audit, playbook: str, count: int) -> list[Person]:
-    """Starts a playbook for new customers who have spent one pound today, which nobody else does."""
+def call(
+    site: Installation, shop: Shop, audit: Audit, playbook: str, count: int, pounds: int = 1, delay: int = 0
+) -> list[Person]:
+    """Starts a playbook in `delay` seconds, for new customers who have spent `pounds` today. All others spend more."""
     people = [shop.register(shop.guest()) for _ in range(count)]
     for person in people:
         person.story.append("cast")
-        shop.buy(person, at=time.time() - 60, pence=1_00)
+        shop.buy(person, at=time.time() - 60, pence=pounds * 100)
     audit.only(state_checks.purchases)
     reload(site, "crm", {
-        "name": playbook, "trigger": {"once": shopify.stamp(time.time())}, "when": "recency == 0 && spend_total == 1",
-        "on_order": "end", "holdout": "0%", "to": "crm"})
+        "name": playbook, "trigger": {"once": shopify.stamp(time.time() + delay)},
+        "when": f"recency == 0 && spend_total == {pounds}", "on_order": "end", "holdout": "0%", "to": "crm"})
     return people
 
 

@@ -49,6 +49,9 @@ class Reader:
         # For each topic, the ranges of its partitions when it was last read, and its records then.
         self.known: dict[str, tuple[list, list[Record]]] = {}
 
+    def names(self) -> list[str]:
+        return sorted(name for (name,) in query_log(self.site.data, "SELECT DISTINCT topic FROM partitions"))
+
     def is_up(self) -> bool:
         return True
 

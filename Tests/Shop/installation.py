@@ -56,11 +56,9 @@ class Installation(Host, abc.ABC):
         path = ":".join([os.path.dirname(sys.executable), *tools, os.environ["PATH"]])
         super().__init__(folder, binary, os.environ | {
             "PATH": path, "LOG_DIR": str(folder / "broker-logs"), "KAFKA_HEAP_OPTS": "-Xms128m -Xmx512m"})
-        self.report, self.is_served = report, is_served
+        self.binary, self.report, self.is_served = binary, report, is_served
         self.database = f"postgresql://admin@/postgres?host={folder}/database&port=5432"
-        self.page = Page({
-            "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
-            "postgresql://rfmd@localhost/bi": self.database, "/srv/shop": str(folder)}, with_kafka=not is_served)
+        self.read_page((ROOT / "docs/development/shops/shopify.md").read_text())
         # For each section, the keys that the story sets from the beginning.
         self.overrides: dict[str, dict] = {}
         self.partitions = 3
@@ -128,6 +126,12 @@ class Installation(Host, abc.ABC):
 
     # The page
 
+    def read_page(self, text: str) -> None:
+        replacements = {
+            "localhost:9092": self.address("broker"), "Europe/London": ZONE_NAME,
+            "postgresql://rfmd@localhost/bi": self.database, "/srv/shop": str(self.folder)}
+        self.page = Page(text, replacements, with_kafka=not self.is_served)
+
     def follow(self, step: str, settles: bool = True) -> None:
         self.report.begin(step)
         for language, text in self.page.blocks(step):
@@ -180,6 +184,12 @@ class Installation(Host, abc.ABC):
         self.write(settings)
 
     # Processes
+
+    def install(self, binary: pathlib.Path) -> None:
+        """Every later command and start runs this binary."""
+        (self.folder / "rfmd").unlink()
+        (self.folder / "rfmd").symlink_to(binary)
+        self.run("rfmd version")
 
     def run(self, command: str) -> str:
         status, output = self.execute(command)

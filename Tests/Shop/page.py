@@ -2,8 +2,6 @@
 
 import re
 
-from processes import ROOT
-
 # The language and the text of a code block.
 Block = tuple[str, str]
 
@@ -21,8 +19,7 @@ def substituted(blocks: list[Block], commands: list[Block]) -> list[Block]:
 
 
 class Page:
-    def __init__(self, replacements: dict[str, str], with_kafka: bool) -> None:
-        text = (ROOT / "docs/development/shops/shopify.md").read_text()
+    def __init__(self, text: str, replacements: dict[str, str], with_kafka: bool) -> None:
         text = re.sub("|".join(map(re.escape, replacements)), lambda match: replacements[match[0]], text)
         self.webhooks = set(re.findall(r"`(\w+/\w+)`(?=.* \| )", text))
         text, variants = text.split("\n## With Kafka\n")

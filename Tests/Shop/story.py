@@ -27,6 +27,7 @@ import search_checks
 import shopify
 import state_checks
 import trade
+import upgrade
 import woo_story
 from audit import Audit
 from installation import ERP_EVENTS, Installation
@@ -40,6 +41,8 @@ from storm import kill_each, storm
 from upload import upload
 from webhooks import Webhooks
 from woo_installation import WooInstallation
+
+DAILY_WORK = [edit_checks.orders_so_far, call_checks.todays_calls, search_checks.search]
 
 
 def export(site: Installation, shop: Shop) -> None:
@@ -138,9 +141,10 @@ def recount(site: Installation, shop: Shop, audit: Audit) -> None:
 
 def repair_by_upload(site: Installation, shop: Shop, audit: Audit) -> None:
     """An upload is announced, so the destinations need no sync."""
-    site.configure({"cockpit": site.settings["cockpit"] | {"uploads": True}})
-    site.restart("daemon", "cockpit")
-    site.settle()
+    if not site.settings["cockpit"].get("uploads"):
+        site.configure({"cockpit": site.settings["cockpit"] | {"uploads": True}})
+        site.restart("daemon", "cockpit")
+        site.settle()
     lost = trade.lost_orders(shop)
     export(site, shop)
     upload(site, "orders_export.csv", new_orders=lost)
@@ -167,6 +171,27 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
     repair_by_upload(site, shop, audit)
 
 
+def upgrade_and_restore(site: Installation, shop: Shop, audit: Audit, size: int, called: call_checks.Called) -> None:
+    """The old release makes the backup, and the new one restores it."""
+    # This comes first, because a new destination that reads old actions holds its own for a minute.
+    site.set_webhook("crm")
+    delivered = crm.call(site, shop, audit, "delivered", 1)
+    # The brief history has too few guests for the uploads and erasures that follow.
+    trade.add_untouched_guests(shop, 10)
+    upgrade.add_users(site)
+    upgrade.raise_alert(site, shop)
+    site.settle()
+    audit.checks += [upgrade.access, upgrade.alert]
+    repair_by_upload(site, shop, audit)
+    disasters.back_up_and_trade_on(site, shop, audit, called)
+    upgrade.add_spool(site)
+    upgrade.upgrade(site, shop, audit, delivered)
+    repair_by_upload(site, shop, audit)
+    audit.only(*DAILY_WORK, upgrade.uploads(2))
+    disasters.lose_disks(site, shop, size)
+    audit(*DAILY_WORK, upgrade.uploads(1))
+
+
 def tell(site: Installation, options: argparse.Namespace) -> None:
     size = 4_300 if options.long else 120 if options.brief else 400
     shop = Shop(Webhooks(site.ports["webhooks"], site.page.webhooks, site.folder), random.Random(options.seed))
@@ -182,6 +207,8 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         site.overrides["cockpit"] = {"editing": True}
         # Two shards are enough for a merge to cross from one to another.
         site.partitions = 2
+    if options.upgrade:
+        upgrade.install_old_release(site, audit)
     site.open()
     go_live(site, shop, audit, size, options.brief)
     edit_checks.allow_edits(site)
@@ -199,16 +226,18 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     edit_checks.send_campaigns(site, shop, audit)
     call_checks.add_regulars(shop)
     search_checks.add_callers(site, shop, audit)
-    daily_work = [edit_checks.orders_so_far, call_checks.todays_calls, search_checks.search]
+    if options.upgrade:
+        upgrade_and_restore(site, shop, audit, size, second)
+        return
     if options.long:
         storm(site, shop)
     else:
         kill_each(site, shop, once_each=options.brief)
-    audit(*daily_work)
+    audit(*DAILY_WORK)
     if options.brief:
         disasters.back_up_and_trade_on(site, shop, audit, second)
         disasters.lose_disks(site, shop, size)
-        audit(*daily_work)
+        audit(*DAILY_WORK)
     else:
         change_and_repair(site, shop, audit, size)
         disasters.survive(site, shop, audit, size, second)
@@ -221,11 +250,13 @@ def main() -> int:
     form = parser.add_mutually_exclusive_group()
     form.add_argument("--brief", action="store_true", help="few customers and one restore, without repairs or moves")
     form.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
+    form.add_argument("--upgrade", action="store_true", help="begin the brief form with 0.5.0, kill that, and upgrade")
     parser.add_argument("--serve", action="store_true", help="use `rfmd serve`, and KAFKA_HOME only for a move there")
     parser.add_argument("--woocommerce", action="store_true", help="run the second form, which has three sources")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--patience", type=float, default=180, help="the seconds for which an audit awaits agreement")
     options = parser.parse_args()
+    options.brief |= options.upgrade
     binary = pathlib.Path(os.environ["RFMD_BINARY"]).resolve()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="rfmd-shop-"))
     report = Report(folder)

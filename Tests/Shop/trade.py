@@ -17,6 +17,12 @@ def untouched(people: list[Person], registered: bool) -> list[Person]:
     return [person for person in people if person.registered == registered and not person.story and person.sales()]
 
 
+def add_untouched_guests(shop: Shop, count: int) -> None:
+    for _ in range(count):
+        shop.buy(guest := shop.guest())
+        guest.story.clear()
+
+
 def orders(shop: Shop, count: int) -> None:
     chance = shop.chance
     for _ in range(count):
