@@ -1,7 +1,10 @@
 """What a restore says about a configuration that differs from the backup's, and what waits after a lost disk."""
 
+import pathlib
+import shutil
+
 from adding import ask_cockpit
-from served_shop import Shop, expect_words
+from served_shop import Shop, expect, expect_words
 
 
 def back_up_and_lose_the_disk(shop: Shop, **settings: object) -> None:
@@ -42,3 +45,38 @@ def test_the_plan_says_that_later_edits_stay(shop: Shop) -> None:
     change = {"kind": "tag", "name": "loyal", "definition": {"when": "orders_total > 5"}}
     ask_cockpit(shop, "/v1/edits", {"revision": 0, "changes": [change], "confirm": True})
     expect_words(shop.rfmd(preview), "KEEP the cockpit's 1 edit since the backup")
+
+
+def start_empty_beside_a_lost_shops_backup(shop: Shop) -> pathlib.Path:
+    """Returns the backup, which arrives only after the empty shop has started."""
+    back_up_and_lose_the_disk(shop)
+    copies = (shop.folder / "backups").rename(shop.folder / "copies")
+    shop.start(backup=shop.settings["backup"] | {"keep": 1})
+    shutil.copytree(copies, shop.folder / "backups", dirs_exist_ok=True)
+    return shop.folder / "backups" / max(copies.iterdir()).name
+
+
+def test_an_empty_shops_backup_is_not_chosen(shop: Shop) -> None:
+    good = start_empty_beside_a_lost_shops_backup(shop)
+    shop.configure(backup=shop.settings["backup"] | {"keep": 7})
+    shop.rfmd("backup")
+    shop.stop()
+    empty = max(good.parent.glob("*Z.rfmbackup"))
+    expect_words(shop.rfmd("restore --yes", status=1), str(good), "1 customer", str(empty), "0 customers")
+    shop.rfmd(f"restore {good} --yes")
+    shop.start()
+    shop.check_totals()
+
+
+def test_an_empty_shops_snapshots_are_not_chosen(shop: Shop) -> None:
+    good = start_empty_beside_a_lost_shops_backup(shop)
+    shop.stop()
+    expect_words(shop.rfmd("restore --yes", status=1), str(good), "1 customer", "0 customers")
+
+
+def test_an_empty_shops_backups_displace_only_each_other(shop: Shop) -> None:
+    good = start_empty_beside_a_lost_shops_backup(shop)
+    shop.rfmd("backup")
+    shop.rfmd("backup")
+    assert good.exists()
+    expect(len([file for file in good.parent.glob("*Z.rfmbackup") if file > good]), 1)

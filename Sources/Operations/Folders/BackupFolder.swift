@@ -125,7 +125,8 @@ package struct BackupFolder: Sendable {
     package var completeBackups: [String] { files.filter(\.kind.isEmpty).map(\.path) }
 
     /// Deletes surplus and abandoned files, and those beyond `maxAge`, even if that leaves none. `now` is the start of
-    /// this run. No backup is too old while a leap of the clock is held. Returns the problems.
+    /// this run. No backup is too old while a leap of the clock is held, and that of a lost shop is never surplus.
+    /// Returns the problems.
     package func rotate(now: Int64) -> [String] {
         let maxAge = known.holding(now) == nil ? maxAge ?? Int64.max : Int64.max
         var counts: [Substring: Int] = [:]
@@ -133,7 +134,8 @@ package struct BackupFolder: Sendable {
             // A file that a wrong clock has dated ahead must not displace today's.
             if file.time < now + Self.day { counts[file.kind, default: 0] += 1 }
             let isSurplus = file.kind.hasSuffix(".tmp") ? now - file.time > Self.day / 2 : counts[file.kind] ?? 0 > keep
-            guard isSurplus || now - file.time > maxAge, unlink(file.path) != 0, errno != ENOENT else { return nil }
+            let isDue = now - file.time > maxAge || isSurplus && !(file.kind.isEmpty && holdsLostShop(file.path))
+            guard isDue, unlink(file.path) != 0, errno != ENOENT else { return nil }
             return "cannot delete the old backup \(file.path): \(String(cString: strerror(errno)))"
         }
     }

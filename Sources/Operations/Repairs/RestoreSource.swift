@@ -19,6 +19,8 @@
 //   that the daemon keeps beside its snapshots.
 // - Nothing is added to the backup of another group.
 //
+// Without a FILE or a DIR, the restore refuses the state of a shop that has started empty in place of a lost one.
+//
 // For example, the last backup is from 03:00 and the snapshots are from 14:00. If only the journal is lost,
 // `rfmd restore` takes the backup, and rfmd reads the orders since 03:00 again. If the whole log is lost, it takes the
 // customers from the snapshots. With `--exact` it then returns to 03:00, but a person who was erased at noon stays erased.
@@ -54,6 +56,8 @@ package final class RestoreSource {
     private let scratch: ScratchFolder
     /// What the plan says about the choice.
     private var choices: [String] = []
+    /// The arguments that would name the chosen backup or snapshots.
+    private var chosenArguments = ""
     /// Whether the copy beside the snapshots has supplied the edits, fits and erasures since the backup.
     package private(set) var hasNewerTopics = false
     package private(set) var usesSnapshots = false
@@ -89,10 +93,26 @@ package final class RestoreSource {
     /// a second time, and that result counts.
     package func restore(_ file: Opener?, plan: Planner) throws -> Restore? {
         guard let chosen = try choose(file, plan) else { return nil }
+        if file == nil { try checkForLostShop(replacedBy: chosen.plan.backup) }
         if let undone = BackupFolder(configuration.settings).recountUndone(by: chosen.plan.backup) {
             choices.append("UNDO \(undone).")
         }
         return chosen
+    }
+
+    private func checkForLostShop(replacedBy state: BackupManifest) throws {
+        if case .inFolder = choice { return }
+        let folder = BackupFolder(configuration.settings)
+        for path in folder.completeBackups {
+            guard let lost = folder.lostShop(in: path, replacedBy: state) else { continue }
+            throw TextFailure(
+                text: """
+                    the newest state is of a shop that started empty, and an earlier backup holds more. \
+                    Add one of these to the command:
+                      \(ShellText.word(path)) (\(lost.customers.counted("customer")))
+                      \(chosenArguments) (\(state.customers.counted("customer")))
+                    """)
+        }
     }
 
     private func choose(_ file: Opener?, _ plan: Planner) throws -> Restore? {
@@ -168,6 +188,7 @@ package final class RestoreSource {
                 let open = try BackupReader.opener(path)
                 guard fits(try open().verify()) else { continue }
                 choices.append("Use the backup \(path).")
+                chosenArguments = ShellText.word(path)
                 return open
             } catch { choices.append("Pass over a backup: \(failureText(error)).") }
         }
@@ -201,6 +222,7 @@ package final class RestoreSource {
         choices += composed.problems.map { "Pass over a snapshot: \($0)." }
         (hasNewerTopics, usesSnapshots) = (composed.hasNewerTopics, composed.fromSnapshots != nil)
         if let found, let (shards, times) = composed.fromSnapshots {
+            chosenArguments = "--snapshots \(ShellText.word(found.folders[0]))"
             let period = Set([times.lowerBound, times.upperBound]).sorted().map(CivilTime.text).joined(
                 separator: " to ")
             let isWhole = !configuration.settings.terms.describesCluster && shards == 1
