@@ -5,6 +5,7 @@ import hmac
 import json
 import pathlib
 import re
+import shlex
 import shutil
 import tempfile
 
@@ -13,7 +14,7 @@ from host import query_log
 from ledger import Destination
 from preload import build_library
 from processes import request
-from served_shop import TOKEN, WELCOME, Shop, expect, expect_words
+from served_shop import RFMD, TOKEN, WELCOME, Shop, expect, expect_words
 from silence import cockpit, problems
 
 
@@ -67,6 +68,22 @@ def test_a_failed_manual_backup_is_a_problem_unless_it_names_a_file(shop: Shop) 
     shop.rfmd("backup", status=1)
     # Waiting for the problem would let the nightly backup raise it.
     expect_words(shop.rfmd("status"), "backup failed", str(obstacle))
+
+
+def test_a_backup_from_outside_the_sandbox_hides_no_problem(shop: Shop) -> None:
+    disk = shop.folder / "read-only"
+    disk.mkdir()
+    shop.configure(backup={"folder": str(disk / "rfmd")})
+    script = f"mount --bind -o ro {disk} {disk} && exec {shlex.quote(RFMD)} serve"
+    shop.service = shop.spawn("serve", f"unshare --map-root-user --mount sh -c {shlex.quote(script)}")
+    shop.await_ready()
+    words = "Read-only file system", "sandbox", "/var/backups"
+    expect_words(shop.rfmd("status"), *words)
+    shop.rfmd("backup")
+    await_health(shop, "backup_failed", *words)
+    shop.configure(backup={"folder": "backups"})
+    shop.rfmd("reload")
+    await_health(shop, None)
 
 
 def test_a_backup_disk_that_is_no_longer_mounted(shop: Shop) -> None:

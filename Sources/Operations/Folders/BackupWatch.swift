@@ -17,6 +17,8 @@ package final class BackupWatch: Sendable {
         package var lastSuccess: Int64?
         var failure: String?
         var isUnmounted = false
+        /// Why this process may not write to the folder.
+        var writeDenial: String?
     }
 
     package struct Status: Sendable {
@@ -52,7 +54,8 @@ package final class BackupWatch: Sendable {
         stateFolder = settings.stateFolder
     }
 
-    package func status(now: Int64 = TrustedClock.systemClocks().real) -> Status {
+    /// `makesBackups` is false if a unit with another sandbox makes them, so that this process need not write there.
+    package func status(makesBackups: Bool = false, now: Int64 = TrustedClock.systemClocks().real) -> Status {
         if folder.path == nil { return Status(isScheduled: false, findings: look(), problems: []) }
         let since = startLooking()
         while state.withLock(\.lookingSince) == since && TrustedClock.monotonic() - since < Self.patience {
@@ -60,7 +63,7 @@ package final class BackupWatch: Sendable {
         }
         let (findings, lookingSince) = state.withLock { $0 }
         let isSilent = lookingSince == since && TrustedClock.monotonic() - since >= Self.maxSilence
-        let problem = problem(findings, isSilent: isSilent, now: now)
+        let problem = problem(findings, isSilent: isSilent, makesBackups: makesBackups, now: now)
         return Status(isScheduled: true, findings: findings, problems: problem.map { [$0] } ?? [])
     }
 
@@ -82,11 +85,12 @@ package final class BackupWatch: Sendable {
         let newest = folder.newestTime
         return Findings(
             newestInFolder: newest, lastSuccess: [newest, folder.timeElsewhere].compactMap(\.self).max(),
-            failure: folder.failure.text, isUnmounted: isUnmounted())
+            failure: folder.failure.text, isUnmounted: isUnmounted(),
+            writeDenial: folder.path.flatMap(Folder.writeDenial))
     }
 
     /// Each of these problems would cause the ones after it, so only the first is reported.
-    private func problem(_ findings: Findings?, isSilent: Bool, now: Int64) -> HealthProblem? {
+    private func problem(_ findings: Findings?, isSilent: Bool, makesBackups: Bool, now: Int64) -> HealthProblem? {
         guard let path = folder.path else { return nil }
         if isSilent {
             let remedy = "check its disk, or the server that shares it"
@@ -97,6 +101,13 @@ package final class BackupWatch: Sendable {
             let text = "the backup folder \(path) is on the same disk as the data, so its own disk is not mounted"
             let remedy = "mount that disk and run 'rfmd backup', or name another folder in backup.folder"
             return HealthProblem(.backupUnmounted, text, remedy: remedy)
+        }
+        if makesBackups, let denial = findings.writeDenial {
+            let text = "the service cannot write to the backup folder \(path) (\(denial))"
+            let remedy =
+                "set backup.folder to a folder that its user owns, and run 'rfmd reload' and 'rfmd backup'. Under systemd, "
+                + "its sandbox allows only its own folder and those below /mnt, /media, /srv and /var/backups"
+            return HealthProblem(.backupFailed, text, remedy: remedy)
         }
         if let failure = findings.failure {
             let remedy = "fix the cause, and run 'rfmd backup'"

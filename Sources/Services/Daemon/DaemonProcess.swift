@@ -31,6 +31,8 @@ package final class DaemonProcess {
     private let repairSearch: RepairSearch
     private let onReady: () -> Void
     package var otherServices: HealthEndpoints.OtherServices = { ([], []) }
+    /// Whether the nightly backup runs with this process's permissions, as under `rfmd serve`.
+    package var makesBackups = false
     private var isSecondDaemon = false
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
@@ -75,7 +77,7 @@ package final class DaemonProcess {
             ProcessMetrics.recordStart()
             let health = HealthEndpoints(
                 stallLimitMilliseconds: DaemonProcess.stallLimitMilliseconds, configuration,
-                otherServices: otherServices)
+                makesBackups: makesBackups, otherServices: otherServices)
             host.board.post(.daemon) { health.status }
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }

@@ -123,6 +123,7 @@ package final class ServeProcess {
                 configuration, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
             process.otherServices = { (ServeProcess.checks(of: others), services.problems) }
+            process.makesBackups = true
             process.restartForNewInputs(with: daemon.restart)
             return process.run()
         }

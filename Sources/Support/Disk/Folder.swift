@@ -20,6 +20,14 @@ package enum Folder {
         return statvfs(path, &status) == 0 ? Int64(status.f_bavail * status.f_frsize) : nil
     }
 
+    /// Returns the reason if permissions or a read-only mount keep this process from creating or filling a folder.
+    package static func writeDenial(at path: String) -> String? {
+        if access(path.isEmpty ? "/" : path, W_OK) == 0 { return nil }
+        if errno == EROFS || errno == EACCES { return String(cString: strerror(errno)) }
+        guard errno == ENOENT, let slash = path.lastIndex(of: "/") else { return nil }
+        return writeDenial(at: String(path[..<slash]))
+    }
+
     /// Returns nil if the disk of either folder is unknown.
     package static func isSameDisk(_ one: String, _ other: String) -> Bool? {
         guard let first = disk(of: one), let second = disk(of: other) else { return nil }

@@ -32,12 +32,14 @@ package final class HealthEndpoints: Sendable {
     private let log: LocalLog?
     private let terms: TransportTerms
     private let stateFolder: String
+    private let makesBackups: Bool
     private let otherServices: OtherServices
 
     package init(
-        stallLimitMilliseconds: Int64, _ configuration: Configuration,
+        stallLimitMilliseconds: Int64, _ configuration: Configuration, makesBackups: Bool = false,
         otherServices: @escaping OtherServices = { ([], []) }
     ) {
+        self.makesBackups = makesBackups
         self.otherServices = otherServices
         self.stallLimitMilliseconds = stallLimitMilliseconds
         log = configuration.localLog()
@@ -77,7 +79,8 @@ package final class HealthEndpoints: Sendable {
             workers: service?.workers.map(\.status) ?? [], intake: service?.intake?.status,
             failedChecks: checks.compactMap(\.failure), settings: settings, fits: service?.fitStatus,
             areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
-            backups: settings.backups?.status(), otherProblems: diskProblems + otherServices().problems)
+            backups: settings.backups?.status(makesBackups: makesBackups),
+            otherProblems: diskProblems + otherServices().problems)
         metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
         metrics.otherProblems += service?.clock.problems ?? []
         metrics.otherProblems += service?.pollers.problems ?? []
