@@ -80,3 +80,10 @@ def test_an_empty_shops_backups_displace_only_each_other(shop: Shop) -> None:
     shop.rfmd("backup")
     assert good.exists()
     expect(len([file for file in good.parent.glob("*Z.rfmbackup") if file > good]), 1)
+
+
+def test_a_reload_names_the_former_backup_folder(shop: Shop) -> None:
+    shop.start(backup={"folder": str(shop.folder / "former")})
+    shop.configure(backup={"folder": str(shop.folder / "backups")})
+    expect_words(shop.rfmd("reload"), str(shop.folder / "former"), "erased")
+    assert "erased" not in shop.rfmd("reload")

@@ -158,6 +158,7 @@ final class Reload {
 
     private func apply(_ next: Configuration) {
         guard let target else { preconditionFailure("a configuration was applied before the service started") }
+        let warnings = backupWarnings(under: next)
         let newInputs = next.inputs(addedTo: running)
         if let restart, !newInputs.isEmpty {
             let changes =
@@ -165,7 +166,7 @@ final class Reload {
                 + PortraitNames(next).changes(since: PortraitNames(running)).map(\.text)
             logger.notice(.configReloaded, "configuration reloaded", [("changes", changes.joined(separator: "; "))])
             restart()
-            return finish(([ReloadResponse.applied] + changes).joined(separator: "\n"))
+            return finish(([ReloadResponse.applied] + changes + warnings).joined(separator: "\n"))
         }
         next.logWarnings(to: logger)
         if next.version.limits != running.version.limits || next.version.visitors != running.version.visitors {
@@ -185,7 +186,16 @@ final class Reload {
             .configReloaded, "configuration reloaded",
             [("rules", next.version.digest.short)]
                 + (changes.isEmpty ? [] : [("changes", changes.joined(separator: "; "))]))
-        finish(([ReloadResponse.applied] + changes).joined(separator: "\n"))
+        finish(([ReloadResponse.applied] + changes + warnings).joined(separator: "\n"))
+    }
+
+    /// This does not look into the former folder, which may be on a share that hangs.
+    private func backupWarnings(under next: Configuration) -> [String] {
+        guard let former = running.settings.backup.folder, former != next.settings.backup.folder else { return [] }
+        return [
+            "\(ReloadResponse.warningPrefix)rfmd no longer deletes the backups in \(former), so they would keep people "
+                + "who are erased: delete them once you have a new backup"
+        ]
     }
 
     private func saveNames() {
