@@ -87,3 +87,12 @@ def test_a_reload_names_the_former_backup_folder(shop: Shop) -> None:
     shop.configure(backup={"folder": str(shop.folder / "backups")})
     expect_words(shop.rfmd("reload"), str(shop.folder / "former"), "erased")
     assert "erased" not in shop.rfmd("reload")
+
+
+def test_the_plan_names_what_no_backup_holds(shop: Shop) -> None:
+    back_up_and_lose_the_disk(shop)
+    expect_words(shop.rfmd("restore --dry-run"), "dead letters", "missed webhooks")
+    shutil.rmtree(shop.data, ignore_errors=True)
+    (shop.folder / "lost").rename(shop.data)
+    plan = shop.rfmd("restore --dry-run")
+    assert "dead letters" not in plan and "missed webhooks" not in plan, plan

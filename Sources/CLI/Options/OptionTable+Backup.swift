@@ -2,7 +2,7 @@
 
 extension OptionTable {
     static let backup = CommandSpec(
-        "backup", "save the whole state to one file, while rfmd keeps running", group: .operations,
+        "backup", "save the state to one file, while rfmd keeps running", group: .operations,
         details: """
             The file holds the customers, aliases, erasures, opt-outs, caps, fits, the cockpit's data and the \
             sender's waiting messages. Only its owner can read it. '-' is standard output. Without FILE, the \

@@ -97,7 +97,7 @@ struct RestorePlanText {
     private var doubts: [String] {
         var doubts = plan.doubts + (backup.isFromSnapshotsAlone ? [] : plan.notes)
         if plan.unreadable.isEmpty { return doubts }
-        doubts += entriesInLostTopics
+        doubts += entriesInLostTopics + neverBackedUp
         let place = terms.describesCluster ? "in \(plan.unreadable.joined(separator: ", "))" : "any more"
         doubts.append(
             "What rfmd wrote since \(backup.timeText) cannot be read \(place). "
@@ -110,6 +110,19 @@ struct RestorePlanText {
             doubts.append("If the former installation's data still exists, as in a move, add --old-config.")
         }
         return doubts
+    }
+
+    /// The signs of uncounted orders that went with the topics or the data folder, however old they were.
+    private var neverBackedUp: [String] {
+        var lost: [String] = []
+        if let topic = backup.topics["dead_letters"], plan.originOffsets[topic] == nil {
+            lost.append("all dead letters, because no backup holds them: send any rejected orders again")
+        }
+        let settings = configuration.settings
+        if isElsewhere, !settings.receive.routes.isEmpty, let notes = WebhookNotes(settings), notes.outageTimes == nil {
+            lost.append("any warning about missed webhooks: if there was one, import an export that covers its period")
+        }
+        return lost
     }
 
     /// What people have entered, apart from that in the files of the cockpit and the sender.
