@@ -114,8 +114,8 @@ def test_kill_and_restore() -> None:
 def test_lost_volume() -> None:
     start_new_container()
     ledger = fill_shop()
-    rfmd("backup")
-    pack, unpack = documented("docker exec", "> rfmd.tar"), documented("docker run", "< rfmd.tar")
+    podman("exec", *documented("docker exec", "rfmd backup"))
+    pack, unpack = documented("docker exec", "> rfmd.tar"), documented("docker run", "< rfmd-DATE.tar")
     archive = subprocess.check_output(command_line("exec", *pack[:pack.index(">")]), timeout=TIMEOUT)
     container.stop()
     remove_containers_and_volumes()
