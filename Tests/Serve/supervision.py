@@ -275,3 +275,10 @@ def test_a_recount_at_a_terminal_names_the_shop_and_asks(shop: Shop) -> None:
     expect_words(shop.rfmd(f"{recount} --yes"), "deleted: ")
     os.close(theirs)
     os.close(ours)
+
+
+def test_the_status_says_that_a_typo_keeps_rfmd_down(shop: Shop) -> None:
+    shop.configure(presett="adaptive")
+    shop.rfmd("serve", status=78)
+    expect_words(shop.rfmd("status", status=78), "presett", "found no daemon", "then start rfmd")
+    assert "systemctl reload" not in shop.rfmd("reload", status=1)

@@ -75,6 +75,9 @@ private func exitCode(of invocation: Invocation) -> Int32 {
         if daemons.contains(where: { $0.process != getpid() }) {
             printError(
                 "rfmd keeps running with its accepted configuration. Correct the file, and repeat this command.\n")
+        } else if ["status", "top"].contains(invocation.command) && !invocation.isDaemonRunning {
+            let advice = "rfmd cannot start with this file. Correct it, and then start rfmd."
+            printError("rfmd \(invocation.command): \(invocation.missingDaemonText).\n\(advice)\n")
         }
         return ExitCode.configuration
     } catch { return invocation.failure(failureText(error)).code }

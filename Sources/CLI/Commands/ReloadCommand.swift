@@ -58,10 +58,7 @@ enum ReloadCommand {
         let all = processes + [.sender, .receiver].flatMap { RunningService.all($0, reading: path) }.map(\.process)
         guard !all.isEmpty else {
             let settings = try? Configuration.load(path, usesTopics: false).settings
-            let unit = invocation.installation(settings).isServe ? ServeUnit.name : "rfmd"
-            let exit = invocation.failure(
-                "found no daemon on this machine running with \(path). If another user runs it, reload it as that user "
-                    + "or as root. For the systemd service, run 'systemctl reload \(unit)'")
+            let exit = invocation.failure(invocation.missingDaemonText)
             NextStep("if no daemon is running, start one", invocation.startCommand(settings)).show()
             throw exit
         }

@@ -37,6 +37,12 @@ extension Invocation {
     /// Whether a daemon on this machine runs with this configuration.
     var isDaemonRunning: Bool { !RunningService.all(.daemon, reading: configPath).isEmpty }
 
+    /// Only root can tell which file another user's daemon reads.
+    var missingDaemonText: String {
+        "found no daemon on this machine running with \(configPath)"
+            + (geteuid() == 0 ? "" : ". If another user runs it, repeat this command as that user or as root")
+    }
+
     /// The command that starts the daemon. `verb` is the one for systemctl.
     func startCommand(_ settings: Settings?, verb: String = "start") -> String {
         let installation = installation(settings)
