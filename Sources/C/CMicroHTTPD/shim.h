@@ -13,8 +13,8 @@ static inline size_t rfmd_http_keep_escapes(void *context, struct MHD_Connection
 
 // Starts a server with limits on the number of connections, their memory and their idle time, so that many, large or
 // slow requests cannot tie it up. It listens on `address`, or on the already listening `socket` if `address` is NULL.
-// With `thread_each`, every connection has its own thread, so a handler may be slow. Returns NULL and sets errno if the
-// address cannot be bound.
+// With `thread_each`, every connection has its own thread, so a handler may be slow. Returns NULL if it fails, and errno
+// is then unreliable.
 static inline struct MHD_Daemon *rfmd_http_start(
     const struct sockaddr *address, int socket, int thread_each, MHD_AccessHandlerCallback answer,
     MHD_RequestCompletedCallback ended, void *context) {

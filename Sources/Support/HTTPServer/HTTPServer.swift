@@ -54,7 +54,7 @@ package final class HTTPServer: Sendable {
     ) throws(HTTPFailure) {
         let context = Context(options, handler)
         guard let daemon = listen.withSocketAddress({ HTTPServer.start($0, socket: -1, context) }) else {
-            throw HTTPServer.lastFailure()
+            throw listen.diagnoseFailedStart()
         }
         (self.context, self.daemon) = (context, daemon)
         address = "http://\(listen.text(port: rfmd_http_port(daemon)))"
@@ -67,9 +67,8 @@ package final class HTTPServer: Sendable {
         let context = Context(options, handler)
         let socket = try LocalSocket.listen(at: path)
         guard let daemon = HTTPServer.start(nil, socket: socket, context) else {
-            let failure = HTTPServer.lastFailure()
             close(socket)
-            throw failure
+            throw HTTPFailure.failedStart
         }
         (self.context, self.daemon) = (context, daemon)
         address = path
@@ -77,17 +76,12 @@ package final class HTTPServer: Sendable {
 
     deinit { MHD_stop_daemon(daemon) }
 
-    /// Starts libmicrohttpd. Returns nil and sets errno if the address cannot be bound.
+    /// Starts libmicrohttpd. Returns nil if that fails.
     private static func start(_ address: UnsafePointer<sockaddr>?, socket: Int32, _ context: Context) -> OpaquePointer?
     {
-        errno = 0
-        return rfmd_http_start(
+        rfmd_http_start(
             address, socket, context.options.usesThreadPerConnection ? 1 : 0, callback, onCompleted,
             Unmanaged.passUnretained(context).toOpaque())
-    }
-
-    static func lastFailure() -> HTTPFailure {
-        HTTPFailure(text: String(cString: strerror(errno == 0 ? EADDRNOTAVAIL : errno)))
     }
 
     private static let callback: MHD_AccessHandlerCallback = {
@@ -144,6 +138,8 @@ package final class HTTPServer: Sendable {
 
 package struct HTTPFailure: Error, Equatable {
     package var text: String
+
+    static let failedStart = HTTPFailure(text: "the HTTP server did not start: check the limits on threads and files")
 
     package init(text: String) { self.text = text }
 }

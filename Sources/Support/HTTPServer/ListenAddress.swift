@@ -49,6 +49,22 @@ package struct ListenAddress: Sendable, Equatable {
         url.replacing("//0.0.0.0:", with: "//127.0.0.1:").replacing("//[::]:", with: "//[::1]:")
     }
 
+    /// Finds out why libmicrohttpd could not listen here, by binding with the same options. The library returns no
+    /// reason, and its cleanup may overwrite errno.
+    func diagnoseFailedStart() -> HTTPFailure {
+        let isIPv6 = address.count == 16
+        let probe = socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        guard probe >= 0 else { return HTTPFailure(text: String(cString: strerror(errno))) }
+        defer { close(probe) }
+        var enabled: Int32 = 1
+        let optionSize = socklen_t(MemoryLayout<Int32>.size)
+        setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &enabled, optionSize)
+        if isIPv6 { setsockopt(probe, Int32(IPPROTO_IPV6), IPV6_V6ONLY, &enabled, optionSize) }
+        let size = socklen_t(MemoryLayout<sockaddr_storage>.size)
+        let code: Int32 = withSocketAddress { bind(probe, $0, size) == 0 ? 0 : errno }
+        return code == 0 ? .failedStart : HTTPFailure(text: String(cString: strerror(code)))
+    }
+
     func withSocketAddress<Result>(_ body: (UnsafePointer<sockaddr>) -> Result) -> Result {
         var storage = sockaddr_storage()
         return withUnsafeMutableBytes(of: &storage) { bytes in

@@ -63,7 +63,7 @@ package final class PolledHTTPServer {
         daemon = listen.withSocketAddress {
             rfmd_http_start_polled($0, limit, Self.onData, Self.onCompleted, Self.onConnection, context)
         }
-        if daemon == nil { throw HTTPServer.lastFailure() }
+        if daemon == nil { throw listen.diagnoseFailedStart() }
         address = "http://\(listen.text(port: rfmd_http_port(daemon)))"
     }
 
