@@ -408,3 +408,11 @@ def test_opt_outs_silence_the_accounts_that_have_or_get_the_address(shop: Shop) 
         for name in "subscribed", "unsubscribed":
             lists.writestr(f"{name}.csv", f"Email Address,First Name\n{name}@example.org,Zoe\n")
     expect_words(shop.rfmd(f"import --opt-outs {archive} --send", 1), "has several lists")
+
+
+def test_the_report_names_an_unread_time_of_day(shop: Shop) -> None:
+    shop.configure()
+    rows = "".join(f"{n},2025-03-1{n},2025-03-1{n} 09:07,5.00\n" for n in (3, 4, 5))
+    (shop.folder / "week.csv").write_text("Customer ID,date,datetime,Amount\n" + rows)
+    report = shop.rfmd(f"import {shop.folder}/week.csv --dry-run")
+    expect_words(report, '"order_id":"3/2025-03-13T12:00:00.000Z/500"', "09:07; has the time of day")

@@ -221,6 +221,10 @@ extension Importer {
         let others: ColumnName.Concepts = [
             .laterEvent, .dueOrBirthDate, .paid, .otherParty, .incidental, .status, .item, .phone, .email, .tax,
         ]
+        func isBareDate(_ column: Int) -> Bool {
+            let time: CellTime? = Array(table.profiles[column].example.utf8).withUnsafeBytes { CellTime($0) }
+            return time != nil && time?.timeOfDay == nil
+        }
         return table.columns.indices.compactMap { column in
             let (name, profile) = (table.columns[column], table.profiles[column])
             let isUnused = !columns.used.contains(column) || columns.guestName.contains(column)
@@ -230,7 +234,11 @@ extension Importer {
             if profile.isTime {
                 let days = zip(table.parsed.days(column), table.parsed.days(columns.times[0]))
                 let differs = days.contains { other, chosen in other != nil && other != chosen }
-                return differs ? (column, "differs from the order date: choose it with --time") : nil
+                if differs { return (column, "differs from the order date: choose it with --time") }
+                // The guesser must not prefer it, because the id of an order without a number contains its time.
+                let isFiner = columns.timeOfDay == nil && isBareDate(columns.times[0]) && !isBareDate(column)
+                return isFiner
+                    ? (column, "has the time of day, which the order date lacks: choose it with --time") : nil
             }
             let hasMoreCustomers = profile.valueCounts.count > table.profiles[columns.customers[0]].valueCounts.count
             return name.has(.customer) && name.hasAny([.number, .name]) && hasMoreCustomers
