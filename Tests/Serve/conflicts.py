@@ -379,3 +379,17 @@ def test_a_week_is_known_although_older_orders_have_its_numbers(shop: Shop) -> N
         totals[buyer] = (orders + 1, cents + 100 * price)
     await_intake(shop)
     await_totals(shop, totals)
+
+
+def test_another_time_column_repeats_no_sale_and_no_refund(shop: Shop) -> None:
+    shop.start()
+    sales = [(7, 13, "09:07", 30), (7, 13, "16:41", 30), (8, 13, "10:15", 20), (9, 14, "18:22", 25),
+             (8, 14, "11:03", -5), (9, 14, "19:10", 4)]
+    rows = [f"{name},2025-03-{day},2025-03-{day} {time},{amount}.00\n" for name, day, time, amount in sales]
+    header = "Customer ID,date,datetime,Amount\n"
+    run(shop, header + "".join(rows[:-1]), "--send --zone Asia/Tokyo")
+    for column in "datetime", "date":
+        table, options = header + "".join(rows), f"--zone Asia/Tokyo --time {column}"
+        expect(conflicts(run(shop, table, f"--send {options}")), ["zone"])
+        expect_known(shop, table, options)
+        await_totals(shop, {"7": (2, 6000), "8": (1, 1500), "9": (2, 2900)})

@@ -16,7 +16,7 @@ package struct OrderConflict: Sendable {
         let (new, old) = example
         let resemblance =
             switch kind {
-            case .zone: "earlier orders at another time, as after a change of the time zone"
+            case .zone: "earlier orders at another time, as after a change of the time zone or of the time column"
             case .grouping: "the sum of a customer's earlier orders of that day, in another grouping"
             case .number: "the number of an earlier order of another buyer or day"
             case .buyer: "the number, the time and the amount of another buyer's earlier order"

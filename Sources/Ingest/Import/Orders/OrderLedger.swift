@@ -80,6 +80,15 @@ struct Order {
     func day(of timestamp: Int64) -> Substring {
         CivilTime.text(timestamp + Int64(offsetQuarterHours) * Order.quarterHour).prefix(10)
     }
+
+    /// Returns whether one time is the noon of the other's day, which is how a date without a time is read.
+    func mayBeDateAndTime(_ one: Int64, _ other: Int64) -> Bool {
+        let (offset, length) = (Int64(offsetQuarterHours) * Order.quarterHour, CivilTime.millisecondsPerDay)
+        func noon(_ time: Int64) -> Int64 {
+            CivilTime.floorDivide(time + offset, length) * length + length / 2 - offset
+        }
+        return one == noon(other) || other == noon(one)
+    }
 }
 
 /// Accumulates an amount that may appear on an order's first row, be repeated on every row, or be split across the

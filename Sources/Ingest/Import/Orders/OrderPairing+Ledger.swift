@@ -72,7 +72,7 @@ extension OrderPairing {
     }
 
     /// `KnownRefunds` recognises a return by its customer and time. That fails for a refund that was stored in another
-    /// zone, and proves little for one without a number if the files have no known sale.
+    /// zone or from another time column, and proves little for one without a number if the files have no known sale.
     mutating func alignRefunds(of orders: inout [EarlierOrder], _ people: [String], _ prefixes: ShopPrefixes) {
         let refunded = orders.indices.filter { !orders[$0].refunds.isEmpty && !orders[$0].isCancelled }
         let byPerson = Dictionary(grouping: refunded) { orders[$0].customer }
@@ -102,7 +102,13 @@ extension OrderPairing {
                     let total = rows.reduce(Int64(0)) { $0 &+ $1.amount }
                     return total == sum && (mayOverlap || date(time) == date(time + shift))
                 }
-                guard let shift = listed[time] == nil ? shifts.first(where: fits) : 0,
+                func shiftWithinDay() -> Int64? {
+                    let rows: [Item] = listed.values.compactMap(\.first).filter { row in
+                        ledger.orders[Int(ledger.returns[row.index].order)].mayBeDateAndTime(row.time, time)
+                    }
+                    return rows.map { $0.time - time }.filter(fits).min()
+                }
+                guard let shift = listed[time] == nil ? shifts.first(where: fits) ?? shiftWithinDay() : 0,
                     let rows = listed.removeValue(forKey: time + shift)
                 else { continue }
                 repeats += rows.filter { row in row.amount == sum || refunds.contains { $0.amount == row.amount } }

@@ -9,6 +9,7 @@
 //     buyer, number, time, amount                                             same order
 //     buyer, day, the day's sum   the orders     most orders of these days    question `grouping`
 //     buyer, number, time         amount                                      same order
+//     buyer, day, amount          time           no number, one side at noon  question `zone`
 //     as in any line above        also the time  most orders, by one shift    question `zone`
 //     number                                     the numbering starts again   question `number`
 //     buyer, number               day, amount                                 question `rewritten`
@@ -47,7 +48,7 @@ struct OrderPairing {
     private(set) var moved: Set<Int> = []
     /// The update times that corrected orders need to win over the stored ones, by ledger index.
     private(set) var updateTimes: [Int: Int64] = [:]
-    /// How much older a corrected zone can make an order's export seem, in ms and by ledger index.
+    /// How much older a corrected zone or time column can make an order's export seem, in ms and by ledger index.
     private(set) var zoneErrors: [Int: Int64] = [:]
     /// The files' orders that are left out, because the stored ones cannot be regrouped.
     private var dropped: [Item] = []
@@ -78,6 +79,7 @@ struct OrderPairing {
         offset = Int64(new.last.map { ledger.orders[$0.index].offsetQuarterHours } ?? 0) * Order.quarterHour
         // An earlier regrouping has left ids with other amounts and cancelled ones, which must not hide the next.
         pairAtEqualTimes(cancelled: false)
+        pairOrdersWithoutTimeOfDay()
         pairShiftedOrders()
         pairAtEqualTimes(cancelled: true)
         if zoneErrors.isEmpty { doubtRepeats() }
@@ -120,6 +122,30 @@ struct OrderPairing {
         guard !overlaps, !conflicts.isSame(.repeated, pairs, assuming: true) else { return }
         new += pairs.map { $0.new }
         pairs = []
+    }
+
+    /// A date without a time counts as noon, so a change between a column of dates and one of times moves each order
+    /// differently.
+    private mutating func pairOrdersWithoutTimeOfDay() {
+        let found = find(
+            by: { Key(person: $0.person, amount: $0.amount) }, within: Self.day,
+            where: { own, other in
+                !own.isNumbered && !other.isNumbered && counts(other) && !table(of: own).columns.groupsByDay
+                    && ledger.orders[own.index].mayBeDateAndTime(own.time, other.time)
+            })
+        let gaps: [Int64] = found.map { $0.old.time - $0.new.time }
+        guard let least = gaps.min() else { return }
+        let isOneShift = gaps.map { $0 - least }.allSatisfy {
+            $0 <= Self.maxClockChange && $0.isMultiple(of: Self.hour)
+        }
+        if isOneShift && least.isMultiple(of: Order.quarterHour) { return }
+        let (own, others) = (found.map { $0.new }, found.map { $0.old })
+        guard areMostOfTheirDays(own, others) else { return }
+        let isLikely = found.count >= Self.several && others.allSatisfy { stored[$0.index].isOfLayout }
+        guard conflicts.isSame(.zone, found, assuming: isLikely) else { return remove([], others) }
+        accept(found)
+        // A file of dates counts as exported at the end of its last day.
+        for item in own { zoneErrors[item.index] = Self.day }
     }
 
     /// A changed zone shifts most of the orders of some days by the same time. Once the shift is taken out, they pair
