@@ -4,7 +4,7 @@ import json
 
 from between_files import tier_changes
 from imports import append
-from served_shop import Shop, expect
+from served_shop import Shop, expect, expect_words
 from silence import DAY, HOUR, START, instant
 from till import Till
 
@@ -118,3 +118,11 @@ def test_a_corrected_file_moves_an_address(shop: Shop) -> None:
     recount(till, "--undo-merges")
     send_file(till, MEMBERS)
     shop.wait_for("the order to move", lambda: shop.totals().get("c2") == (2, 21_000))
+
+
+def test_the_report_says_why_cash_sales_do_not_count(shop: Shop) -> None:
+    shop.configure()
+    rows = "".join(f"2025-03-1{n},card,c{n},5.00\n2025-03-1{n},cash,,2.00\n" for n in (3, 4, 5))
+    (shop.folder / "week.csv").write_text("date,cash_type,card,money\n" + rows)
+    report = shop.rfmd(f"import {shop.folder}/week.csv --dry-run --buyer card --amount money")
+    expect_words(report, "card: 3 rows, EUR 15.00 nothing cash: 3 rows, EUR 6.00, because the customer is missing")

@@ -19,6 +19,8 @@ package struct TableMeaning {
         package let meaning: RowMeaning
         /// Whether an order that counts begins with this value.
         let beginsOrders: Bool
+        /// Whether its rows count for nothing because they have no customer.
+        let lacksCustomers: Bool
 
         package var label: String { text.isEmpty ? "(empty)" : text }
         package var figures: String { "\(rows.counted("row")), \(total)" }
@@ -44,7 +46,8 @@ package struct TableMeaning {
         for column in columns where column.isStatus {
             text += "  The values of '\(column.name)' mean (change them with --meaning)\n"
             for value in column.values {
-                text += "    \(value.meaning.rawValue.padded(8))  \(value.label): \(value.figures)\n"
+                let reason = value.lacksCustomers ? ", because the customer is missing" : ""
+                text += "    \(value.meaning.rawValue.padded(8))  \(value.label): \(value.figures)\(reason)\n"
             }
         }
         if !unreadSums.isEmpty { text += "  The unread numbers add up to\n" }
@@ -92,10 +95,14 @@ extension Importer {
         func describe(_ value: ValueTallies.Value) -> TableMeaning.Value {
             let sales = value.sales.filter { counts[$0.order] }
             let tally = sales.isEmpty ? value.tally : value.sold
+            let hasOnlyGuests =
+                value.sales.isEmpty
+                ? value.guestRows > 0 : value.sales.allSatisfy { ledger.orders[$0.order].customer < 0 }
             return TableMeaning.Value(
                 text: value.text, rows: tally.rows, total: total(of: tally),
                 meaning: sales.isEmpty ? value.refund ?? .nothing : .sale,
-                beginsOrders: sales.contains { Int(ledger.orders[$0.order].row) == $0.row })
+                beginsOrders: sales.contains { Int(ledger.orders[$0.order].row) == $0.row },
+                lacksCustomers: sales.isEmpty && value.refund == nil && hasOnlyGuests)
         }
         return tables.map { parsed -> TableMeaning in
             let (table, roles, contacts) = (parsed.table, parsed.columns, contactColumns(parsed))

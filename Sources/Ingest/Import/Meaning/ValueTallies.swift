@@ -10,6 +10,8 @@ final class ValueTallies {
         var tally = Tally()
         /// The part of `tally` that was read as sales, before refunds.
         var sold = Tally()
+        /// How many of its rows were left out for having neither a customer nor an order number.
+        var guestRows = 0
         /// Set if some of its rows were read as refunds, or as refunded.
         var refund: RowMeaning?
         /// Its first rows that were read as sales. Whether their orders count is decided after the last row.
@@ -52,7 +54,7 @@ final class ValueTallies {
     }
 
     /// `order` is the ledger index of the row's order, if the row was read as a sale.
-    func add(_ row: Row, _ amount: Int64, in currency: Int16, as meaning: RowMeaning, order: Int?) {
+    func add(_ row: Row, _ amount: Int64, in currency: Int16, as meaning: RowMeaning, order: Int?, isGuest: Bool) {
         for index in short.indices {
             let column = short[index].column
             // The further items of an order often have neither a status nor an amount.
@@ -63,6 +65,7 @@ final class ValueTallies {
             }
             guard let value = short[index].values[hash] else { continue }
             value.tally.add(rows: 1, amount, in: currency)
+            if isGuest { value.guestRows += 1 }
             if meaning == .sale || meaning == .refunded { value.sold.add(rows: 1, amount, in: currency) }
             if meaning == .refund || meaning == .refunded { value.refund = meaning }
             if meaning == .sale, let order, value.sales.count < Self.maxSales {

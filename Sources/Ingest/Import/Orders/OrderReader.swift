@@ -153,7 +153,7 @@ final class OrderReader {
             ledger.skippedTimes[customer, default: []].insert(time.timestamp)
         }
         // A subtotal may have its label in the status column.
-        if reason == .total { unknownStatuses = unknownBefore } else { tally(row, values, isLeftOut: reason != nil) }
+        if reason == .total { unknownStatuses = unknownBefore } else { tally(row, values, leftOutAs: reason) }
         let amount = values.signed(values.amount ?? 0)
         reconciliation.read.add(rows: 1, amount, in: values.currency)
         if let reason {
@@ -171,7 +171,8 @@ final class OrderReader {
         unreadable.first = unreadable.first ?? (row.text(column), row.number, column)
     }
 
-    private func tally(_ row: Row, _ values: RowValues, isLeftOut: Bool) {
+    private func tally(_ row: Row, _ values: RowValues, leftOutAs reason: ExclusionReason?) {
+        let isLeftOut = reason != nil
         if isLeftOut && values.time == nil && table.isDecoration(row) { return }
         var (amount, currency) = (values.signed(values.amount ?? 0), values.currency)
         if amount == 0, let column = spentColumn {
@@ -179,9 +180,11 @@ final class OrderReader {
             amount = moneyParser.minorUnits(row.text(column), in: like, &currency) ?? 0
         }
         var meaning: RowMeaning = values.isReturn ? .refund : .sale
-        if isLeftOut || values.status == .gone || values.status == .open { meaning = .nothing }
+        let isUnpaid = values.status == .gone || values.status == .open
+        if isLeftOut || isUnpaid { meaning = .nothing }
         if values.status == .returned && !values.isReturn && row.exclusion == nil { meaning = .refunded }
-        tallies.add(row, amount, in: currency, as: meaning, order: lastOrder)
+        tallies.add(
+            row, amount, in: currency, as: meaning, order: lastOrder, isGuest: reason == .noCustomer && !isUnpaid)
     }
 
     /// Adds the row to its order and returns nil, or returns the reason for leaving it out. A row without a currency
