@@ -467,3 +467,10 @@ def test_the_offer_lasts_a_week(shop: Shop) -> None:
 
 def test_the_copy_meets_the_deadline_of_erasures(shop: Shop) -> None:
     expire(shop, 3, erasure={"within": "6d"})
+
+
+def test_an_undo_names_standard_input(shop: Shop) -> None:
+    shop.start()
+    (shop.folder / "week.csv").write_text("Customer ID,Date,Amount\n7,2025-03-13,50.00\n")
+    shop.rfmd(f"import - --send < {shop.folder}/week.csv")
+    expect_words(shop.rfmd("undo", status=64), "The latest import is standard input, from")

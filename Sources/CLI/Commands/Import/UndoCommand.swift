@@ -22,7 +22,7 @@ enum UndoCommand {
         }
         if invocation.flags.contains("scheduled") { return try undo.run(.terminal) }
         guard let latest = point.latest else { throw invocation.failure(UndoPoint.absence) }
-        let files = latest.files.joined(separator: ", ")
+        let files = latest.files.map { $0 == "-" ? "standard input" : $0 }.joined(separator: ", ")
         printOut("The latest import is \(files), from \(CivilTime.text(latest.time)).\n\(ImportUndo.whatStays)\n")
         try invocation.confirm("Take it back?", risk: "taking it back changes the shop's data")
         if log.isServed { printError("Waiting for the running rfmd.\n") }
