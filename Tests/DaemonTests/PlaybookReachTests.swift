@@ -209,6 +209,7 @@ import Testing
         // The state does not know whether the sender has delivered the action.
         let soon = try rfmd("explain", "--state", state, "soon").outputText
         #expect(soon.contains("entered on 2025-07-19; the action was issued, and expires on 2025-07-22\n"), "\(soon)")
+        #expect(soon.contains("triggered on 2025-07-19; waiting until 2025-07-21 00:"), "\(soon)")
         let last = try rfmd("explain", "--state", state, "last").outputText
         #expect(last.contains("  2025-08-11  campaign win_back: the customer is skipped (condition)\n"), "\(last)")
     }

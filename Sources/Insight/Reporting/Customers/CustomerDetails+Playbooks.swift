@@ -134,7 +134,7 @@ extension CustomerDetails {
             lines += statuses.map { status in
                 let (since, until) = (day(status.since), status.until.map(day))
                 return switch status.state {
-                case .waiting: "    triggered on \(since); waiting until \(until ?? "")"
+                case .waiting: "    triggered on \(since); waiting until \(status.until.map(dayAndTime) ?? "")"
                 case .actionDue: "    entered on \(since); the action was issued, and expires on \(until ?? "")"
                 case .entered: "    entered on \(since)" + (until.map { "; cannot re-enter before \($0)" } ?? "")
                 }

@@ -193,4 +193,8 @@ extension CustomerDetails {
         CivilTime.append(rules.constants.zone.day(of: timestamp) * CivilTime.millisecondsPerDay, to: out)
         return String(decoding: out.bytes.prefix(10), as: UTF8.self)
     }
+
+    func dayAndTime(_ timestamp: Int64) -> String {
+        String(CivilTime.text(rules.zone.local(timestamp)).prefix(16)).replacing("T", with: " ")
+    }
 }
