@@ -88,7 +88,6 @@ def own_calls_form_sends_the_date(place: Place) -> None:
         body = sent.value.post_data_json
         expect(body == {"done": False, "until": until}, f"it sends {body}")
         page.wait_for_load_state("networkidle")
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def own_calls_dialogs_name_the_customer(place: Place) -> None:
@@ -111,7 +110,6 @@ def own_calls_dialogs_name_the_customer(place: Place) -> None:
             page.click(".tick.on")
         expect("keep_outcome=1&keep_note=1" in sent.value.url, f"it requests {sent.value.url}")
         page.wait_for_load_state("networkidle")
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def own_calls_name_the_outcome_that_was_seen(place: Place) -> None:
@@ -129,7 +127,6 @@ def own_calls_name_the_outcome_that_was_seen(place: Place) -> None:
             page.click(".tick.on")
         expect("keep_outcome" not in sent.value.url, f"it requests {sent.value.url}")
         page.wait_for_load_state("networkidle")
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def own_calls_keep_an_unseen_call_back(place: Place) -> None:
@@ -146,7 +143,6 @@ def own_calls_keep_an_unseen_call_back(place: Place) -> None:
         page.get_by_role("button", name="Save").click()
         page.wait_for_selector("#note:has-text('planned a call-back for Jan 5, 2040')")
         page.wait_for_load_state("networkidle")
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def own_calls_are_written_once(place: Place) -> None:
@@ -166,7 +162,6 @@ def own_calls_are_written_once(place: Place) -> None:
         for route in held:
             route.fulfill(status=503, json={})
         page.locator(".tick").first.click(trial=True)
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def demo_calls_are_put_off_and_put_back(place: Place) -> None:

@@ -119,7 +119,6 @@ def own_overview_opens_with_the_change(place: Place) -> None:
         expect("Together" not in visit.text("main header"), "the list is headed by a sum over other days")
         expect(re.search(r"Ordered .*Jan.* but not .*Feb", visit.text(".chips")), "the list does not name its selection")
         visit.quiet()
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def own_overview_reads_consistently(place: Place) -> None:
@@ -156,7 +155,6 @@ def own_overview_reads_consistently(place: Place) -> None:
         expect(page.evaluate(quote_width) < 0.7, "a quote is as wide as a Chinese character")
         expect_text(visit, ".card-head a[href*=follow-up]", "View all")
         visit.quiet()
-        page.unroute_all(behavior="ignoreErrors")
 
 
 def own_the_chinese_headline_names_the_field_first(place: Place) -> None:
@@ -216,7 +214,6 @@ def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
             visit.page.locator(".lead a").first.click()
         visit.page.wait_for_selector(".chip:has-text('Meeting the rule')")
         expect_text(visit, ".restated", "may keep a tier")
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def own_the_table_has_the_end_of_a_restated_trend(place: Place) -> None:
@@ -231,7 +228,6 @@ def own_the_table_has_the_end_of_a_restated_trend(place: Place) -> None:
         visit.page.reload()
         visit.page.wait_for_selector(".tier-shares")
         expect(not visit.page.locator(".trend, .other-count").count(), "days that cannot be compared are shown")
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
@@ -252,7 +248,6 @@ def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:
         expect("selected by what they did" in visit.text(".lead"), "the lead does not explain the missing verdict")
         expect(not visit.page.locator(".figure :is(.better, .worse, .same)").count(), "a tile has a verdict")
         visit.quiet()
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def own_headlines_claim_no_more_than_the_overview(place: Place) -> None:
@@ -278,7 +273,6 @@ def own_overview_has_one_row_of_alerts(place: Place) -> None:
         visit.page.get_by_text("View all 7 alerts").click()
         rows.nth(6).wait_for()
         visit.quiet()
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def see_prospects_and_visitors_apart(place: Place) -> None:
@@ -294,7 +288,6 @@ def see_prospects_and_visitors_apart(place: Place) -> None:
             visit.page.wait_for_selector(".non-buyers a[href*=orders_total]")
             expect("1,200 prospects, 1 visitor." in visit.text(".non-buyers"), f"{view} lacks the numbers")
         visit.quiet()
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def see_who_moved_and_who_pays(place: Place) -> None:
@@ -393,4 +386,3 @@ def own_a_restated_churn_rate_says_why_it_differs(place: Place) -> None:
         alter(visit, "overview", lambda x: [ladder.update(restated=True) for ladder in x["ladders"]])
         visit.open("overview", ".tier-shares").page.locator(".about summary").click()
         expect_text(visit, ".about", "without a grace period", "rfmd explore")
-        visit.page.unroute_all(behavior="ignoreErrors")

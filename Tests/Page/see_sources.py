@@ -173,7 +173,6 @@ def own_a_trend_that_alone_awaits_a_replay(place: Place) -> None:
         waiting.clear()
         visit.page.wait_for_selector(".trend .line", state="attached")
         expect(not visit.page.locator(".working").count(), "the notice stays")
-        visit.page.unroute_all(behavior="ignoreErrors")
 
 
 def own_a_running_reconstruction(place: Place) -> None:
@@ -317,4 +316,3 @@ def own_a_missing_trend_is_explained(place: Place) -> None:
         expect_text(visit, "main", "could not work out")
         expect("longer history" not in visit.text("main"), "the shop's age is blamed for a failure")
         visit.picture("overview-failed-replay")
-        visit.page.unroute_all(behavior="ignoreErrors")

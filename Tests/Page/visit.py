@@ -83,6 +83,8 @@ class Visit:
     def __exit__(self, kind: object, error: object, trace: object) -> None:
         if error and self.said:
             print(f"the console said {self.said}", file=sys.stderr)
+        # A route that is still in flight would otherwise fail the next check.
+        self.page.unroute_all(behavior="ignoreErrors")
         self.context.close()
 
     def hear(self, message: ConsoleMessage) -> None:
