@@ -1,4 +1,4 @@
-"""What a restore says about a configuration that differs from the backup's, and what waits after a lost disk."""
+"""Which backup a restore chooses, and what its plan says about the configuration and the losses."""
 
 import pathlib
 import shutil

@@ -19,7 +19,7 @@ import Testing
     #if SLOW_TESTS
     @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
-    @Test func aRestoreNamesItsEffectsAndHoldsEvents() throws { try run("restores") }
+    @Test func aRestoreChoosesItsBackupAndNamesItsEffects() throws { try run("restores") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
     @Test func reportsCompareLikeWithLikeAfterAnImportAndANewTier() throws { try run("like_with_like") }
