@@ -14,9 +14,14 @@ package enum BacklogCheck {
     private static let timeoutMilliseconds: Int64 = 10_000
 
     /// Waits for the daemon to catch up. Returns why the state still lacks orders, or nil if it has them all.
-    package static func problem(_ configuration: Configuration) throws(TextFailure) -> String? {
+    static func problem(_ configuration: Configuration) throws(TextFailure) -> String? {
         if try isPullingHistory(configuration) { return "the history of the orders has not been fetched yet" }
         return try partition(configuration).map { "the daemon has not processed the backlog in \($0) yet" }
+    }
+
+    /// Waits likewise before a manual fit. That is never refused, because a stopped daemon may need it in order to start.
+    package static func warning(_ configuration: Configuration) -> String? {
+        (try? problem(configuration)).map { "this fit may lack orders, because \($0)\n" }
     }
 
     private static func isPullingHistory(_ configuration: Configuration) throws(TextFailure) -> Bool {

@@ -37,10 +37,7 @@ package struct FitPublisher {
     // MARK: Manual actions
 
     package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
-        // It only warns, because a stopped daemon may need this very fit in order to start.
-        if let reason = try? BacklogCheck.problem(configuration) {
-            reporter.notice("this fit may lack orders, because \(reason)\n")
-        }
+        if let warning = BacklogCheck.warning(configuration) { reporter.notice(warning) }
         defer { runner.reportWarnings(to: reporter.notice) }
         let report = try runner.fit(configuration, horizon: horizon)
         show(report)

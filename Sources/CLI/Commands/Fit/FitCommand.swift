@@ -20,7 +20,7 @@ enum FitCommand {
         let output = invocation.value("output")
         let isJSON = invocation.flags.contains("json")
         if isJSON && output == "-" { throw invocation.usageError("--json and '--output -' cannot be combined") }
-        let backlog = awaitBacklog(invocation)
+        let warning = awaitBacklog(invocation)
         let (report, file) = try fit(invocation, output: output == "-" ? nil : output)
         let text = FitFile.text(report.fit)
         try file?.write { $0.buffer.append(text: text) }
@@ -32,8 +32,8 @@ enum FitCommand {
         } else {
             printOut(report.text + (output.map { "\nWrote \($0).\n" } ?? ""))
         }
-        if let backlog { printError("rfmd fit: this fit may lack orders, because \(backlog)\n") }
-        nextStep(invocation, lacksOrders: backlog != nil || report.fit.customers == 0)
+        if let warning { printError("rfmd fit: \(warning)") }
+        nextStep(invocation, lacksOrders: warning != nil || report.fit.customers == 0)
             .show(afterMachineOutput: isJSON || output == "-")
     }
 
@@ -41,12 +41,12 @@ enum FitCommand {
         invocation.operands.isEmpty && invocation.givenOptions.isDisjoint(with: ["input", "state"])
     }
 
-    /// Returns why the live state still lacks orders. A user who can reach only the cockpit gets a fit without this check.
+    /// Returns a warning if the live state still lacks orders. A user who can reach only the cockpit gets no check.
     private static func awaitBacklog(_ invocation: Invocation) -> String? {
         guard isLive(invocation), let configuration = try? Configuration.load(invocation.configPath),
             BrokerProbe.failure(configuration.settings.kafka.bootstrap) == nil
         else { return nil }
-        return try? BacklogCheck.problem(configuration)
+        return BacklogCheck.warning(configuration)
     }
 
     private static func nextStep(_ invocation: Invocation, lacksOrders: Bool) -> NextStep {
