@@ -32,7 +32,7 @@ private struct Input {
     private var erased = ErasedList()
 
     /// Reads from offset 0 with no state but the erased list. Returns what the shards get, and the rejections.
-    private func read(_ inputs: [Input], perHour: Int = 9) throws -> [String] {
+    private func read(_ inputs: [Input], perHour: Int = 9, clock: TrustedClock? = nil) throws -> [String] {
         let text = """
             preset: none
             money: { currency: EUR }
@@ -52,7 +52,7 @@ private struct Input {
         let mapper = IntakeMapper(
             options, state.owners, nil, .murmur2, identity: identity, watch: SourceWatch(options.watch, now: 0))
         let steady = TrustedClock(settleMilliseconds: 0, sources: { (real: start + 20_000, monotonic: 0) })
-        let clock = IntakeMapper.ClockReading(steady)
+        let now = IntakeMapper.ClockReading(clock ?? steady)
         var (batch, offsets) = (IntakeBatch(), [Int64(0), 0])
         identity?.router.sourceOffsets = { ["shop": offsets] }
         for input in inputs {
@@ -60,7 +60,7 @@ private struct Input {
                 let record = RawRecord(
                     offset: offsets[input.partition], timestamp: input.timestamp, key: nil, value: $0, message: nil)
                 let source = TopicPartition(topic: "shop", partition: Int32(input.partition))
-                let (count, _) = mapper.map([record], of: source, clock, headers: { _ in input.headers }, into: &batch)
+                let (count, _) = mapper.map([record], of: source, now, headers: { _ in input.headers }, into: &batch)
                 #expect(count == 1, "the record was held back")
             }
             offsets[input.partition] += 1
@@ -103,6 +103,20 @@ private struct Input {
         let again = try read(inputs + [Input("purchase", "a", at: 7)])
         withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure") {
             #expect(again == ["b 9", "a 7"])
+        }
+    }
+
+    /// The known time would be no safe cutoff: if the leap is right, a late order from before the request would return.
+    @Test func aNewOrderCountsAfterAnErasureDuringAWrongLeap() throws {
+        let leap: Int64 = 400 * 86_400
+        let leapt: Int64 = start + leap * 1_000
+        let known = KnownTime(load: { start }, store: { _ in })
+        let held = TrustedClock(settleMilliseconds: 0, known: known, sources: { (real: leapt, monotonic: 0) })
+        let request = Input("erase", "a", at: leap, placed: 5)
+        #expect(try read([request], clock: held) == ["a erase"])
+        let corrected = try read([request, Input("purchase", "a", at: 9)])
+        withKnownIssue("an erasure does not store that its cutoff came from an unconfirmed clock") {
+            #expect(corrected.contains("a 9"))
         }
     }
 
