@@ -112,6 +112,24 @@ import Worker
             member: #""customer_id":"7","also":["tablet"]"#, guest: #""customer_id":"tablet","anonymous":true"#)
     }
 
+    @Test func aPlainNativeInputKeepsGuestsApartToo() throws {
+        func purchase(_ name: String, _ ids: String) -> S.Record {
+            let json = """
+                {\(ids),"type":"purchase","event_id":"\(name)","order_id":"\(name)","amount":"5",\
+                "occurred_at":"\(S.time(0))","attributes":{"email":"\(name)@example.org"}}
+                """
+            return S.Record(topic: "web", json: json)
+        }
+        let records = [
+            purchase("ann", #""customer_id":"7","also":["tablet"]"#),
+            purchase("bea", #""customer_id":"tablet","anonymous":true"#),
+        ]
+        let results = try S(inputs: ["{ topic: web, format: native }"]).replay([records])
+        withKnownIssue("only a tracker's input notes the addresses that tell a guest from the browser's owner") {
+            #expect(results[0].customers == ["7 1 500", "bea@example.org 1 500"])
+        }
+    }
+
     @Test func aRecountAfterTheMembersErasureKeepsOnlyTheGuestsOrders() throws {
         let calls = [login(7, "ann"), order(1, "ann", total: 10), order(2, "bea", total: 20)]
         let first = try read(calls + [call(#""type":"delete","userId":"7""#, by: nil)])
