@@ -14,6 +14,7 @@ extension BrokerTests {
         private var hasBackupFolder = true
         private var maxErasures = 1
         private var deadLetterSuffix = ""
+        private var otherInput: String?
         private var emitFrom = "first-start"
         private var time = ISO8601DateFormatter().string(from: Date().addingTimeInterval(-86_400))
 
@@ -36,6 +37,7 @@ extension BrokerTests {
                       - { type: erase, when: { /kind: erase }, fields: { customer_id: /who } }
                       - { type: refund, when: { /kind: refund }, fields: { customer_id: { of: order }, order_id: /no, event_id: /no, amount: /tax, occurred_at: /at } }
                 """
+            if let otherInput { options.inputYAML?.append("\n  - { topic: \(otherInput) }") }
             options.extraYAML = """
                 partitions: 1
                 identity: {}
@@ -274,6 +276,30 @@ extension BrokerTests {
             let refusal = try rfmd("recount", status: 1)
             #expect(refusal.contains("3 orders that the inputs lack") && !refusal.contains("deleted: "), "\(refusal)")
             #expect(try rfmd("recount", "--keep-orders").contains("kept: 3 orders"))
+        }
+
+        /// The input of clicks begins before Ann's orders, which therefore look like ones that the mapping now skips.
+        @Test func aRecountFindsTheOrdersOfAnInputReplacedBesideAnOlderOne() throws {
+            let (clicks, opening) = ("\(fixture.name).clicks", Date().addingTimeInterval(-5 * 86_400))
+            otherInput = clicks
+            emitFrom = ISO8601DateFormatter().string(from: opening)
+            time = ISO8601DateFormatter().string(from: opening.addingTimeInterval(2 * 86_400))
+            try fixture.cluster.create([clicks], partitions: 1)
+            let click = #"{"type":"click","event_id":"e","customer_id":"cy","occurred_at":"\#(emitFrom)"}"#
+            let timestamp = Int64(opening.timeIntervalSince1970) * 1_000
+            try fixture.producer().send([NewRecord("cy", click, timestamp: timestamp)], to: clicks)
+            for number in 1...3 { try send(number, "ann") }
+            try run()
+            emitFrom = "first-start"
+            try fixture.cluster.delete(fixture.inputs[0])
+            try fixture.cluster.create(fixture.inputs, partitions: 1)
+            try send(4, "bo")
+            try run("--rebuild")
+            try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-replaced-input"))
+            withKnownIssue("the state does not say from which input an order came") {
+                let refusal = try rfmd("recount", status: 1)
+                #expect(refusal.contains("3 orders that the inputs lack"), "\(refusal)")
+            }
         }
 
         /// Once `rfm.events` has been trimmed, nothing shows that the former mapping took the order from this input.
