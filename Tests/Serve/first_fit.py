@@ -149,3 +149,5 @@ def test_a_fit_without_statistics_replaces_none_that_has_them(shop: Shop) -> Non
     expect(shop.post(purchase("new", START + 400 * DAY)), 200)
     shop.wait_for("the live order", lambda: "new" in shop.totals())
     expect_words(shop.rfmd("fit --apply", status=1), "would lose all their statistics")
+    shop.rfmd(f"fit --output {shop.folder}/fit.yaml")
+    expect_words(shop.rfmd(f"fit --apply --from {shop.folder}/fit.yaml"), "Published the fit")

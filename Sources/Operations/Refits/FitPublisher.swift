@@ -36,7 +36,17 @@ package struct FitPublisher {
 
     // MARK: Manual actions
 
-    package func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
+    package func activateNewFit(horizon: Int64?) throws(TextFailure) {
+        let fit = try fitLiveState(horizon: horizon)
+        if let reason = try currentPolicy().objection(toNew: fit) { throw Self.refusal(of: fit, reason) }
+        try activate(fit)
+    }
+
+    private static func refusal(of fit: Fit, _ reason: String) -> TextFailure {
+        TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
+    }
+
+    private func fitLiveState(horizon: Int64?) throws(TextFailure) -> Fit {
         if let warning = BacklogCheck.warning(configuration) { reporter.notice(warning) }
         defer { runner.reportWarnings(to: reporter.notice) }
         let report = try runner.fit(configuration, horizon: horizon)
@@ -55,8 +65,8 @@ package struct FitPublisher {
     package func activate(_ fit: Fit) throws(TextFailure) {
         let policy = try currentPolicy()
         let shortfall = fit.shortfall(for: configuration.compiled).map { "it \($0)" }
-        if let reason = shortfall ?? policy.objection(to: fit) {
-            throw TextFailure(text: "the fit \(fit.id) was not applied: \(reason)")
+        if let reason = shortfall ?? fit.reasonNotToApply(for: configuration.rules) {
+            throw Self.refusal(of: fit, reason)
         }
         var published = fit
         // A fit that is restored may have been the silent one.

@@ -50,8 +50,8 @@ package struct RefitPolicy {
         return "the fit \(inForce.fit.id) stays in force until \(CivilTime.text(dueAt))"
     }
 
-    /// Why the fit must not be put into force, even on request, or nil if it may be.
-    func objection(to fit: Fit) -> String? {
+    /// Why a fit that was just computed must not be put into force, or nil if it may be.
+    func objection(toNew fit: Fit) -> String? {
         if let reason = fit.reasonNotToApply(for: configuration.rules) { return reason }
         guard let inForce, inForce.fit.hasStatistics(for: configuration.rules),
             !fit.hasStatistics(for: configuration.rules)
@@ -63,7 +63,7 @@ package struct RefitPolicy {
     /// Decides what to do with a new fit. `movedShare` is the largest share of customers that it would move in any one
     /// segmentation, from 0 to 1.
     package func decision(for fit: Fit, movedShare: Double) -> Decision {
-        if let reason = objection(to: fit) { return .discard(reason: reason) }
+        if let reason = objection(toNew: fit) { return .discard(reason: reason) }
         // If no fit covers the configuration, the daemon may still be running earlier rules with the newest fit.
         guard
             let previous = inForce

@@ -68,7 +68,7 @@ enum FitPublishing {
         } else if let fitFromFile {
             try publisher.activate(fitFromFile)
         } else if action == "apply" {
-            try publisher.activate(publisher.fitLiveState(horizon: horizon))
+            try publisher.activateNewFit(horizon: horizon)
         } else if let reason = try publisher.refitIfDue() {
             printNothingToDo(reason)
         }
