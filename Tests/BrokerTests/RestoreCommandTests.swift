@@ -175,7 +175,9 @@ extension TransportTests {
             daemon = try DaemonProcess(shop.yaml, arguments: ["--rebuild"])
             #expect(try daemon.waitForExit() == 1 && daemon.log.contains("a restore of this group has not finished"))
 
-            #expect(try shop.rfmd("restore", shop.backup, "--yes").contains("Nothing will be missing"))
+            // The rerun cannot tell whether the first run has copied the import, so it warns without pausing.
+            let rerun = try shop.rfmd("restore", shop.backup, "--yes")
+            #expect(rerun.contains("repeat any 'rfmd import --send'") && !rerun.contains("PAUSE"), "\(rerun)")
             daemon = try shop.start()
             try shop.awaitOrders("a,1 b,2 old,1")
             // Imports and lag monitors need committed offsets, even for an idle source.
