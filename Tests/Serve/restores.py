@@ -2,9 +2,11 @@
 
 import pathlib
 import shutil
+import time
 
 from adding import ask_cockpit
 from served_shop import Shop, expect, expect_words
+from silence import purchase
 
 
 def back_up_and_lose_the_disk(shop: Shop, **settings: object) -> None:
@@ -72,6 +74,27 @@ def test_an_empty_shops_snapshots_are_not_chosen(shop: Shop) -> None:
     good = start_empty_beside_a_lost_shops_backup(shop)
     shop.stop()
     expect_words(shop.rfmd("restore --yes", status=1), str(good), "1 customer", "0 customers")
+
+
+def test_a_new_shop_with_customers_is_restored_with_a_warning(shop: Shop) -> None:
+    def back_up_customers(*names: str) -> pathlib.Path:
+        shop.start(backup={"folder": str(shop.folder / "backups")})
+        for name in names:
+            expect(shop.post(purchase(name, int(time.time()))), 200)
+        shop.wait_for("the orders", lambda: set(shop.totals()) == set(names))
+        shop.rfmd("backup")
+        shop.stop()
+        return max((shop.folder / "backups").glob("*Z.rfmbackup"))
+
+    earlier = back_up_customers("a", "b")
+    shop.data.rename(shop.folder / "lost")
+    copy = earlier.rename(shop.folder / "copy")
+    shutil.rmtree(earlier.parent)
+    back_up_customers("c")
+    copy.rename(earlier)
+    expect_words(shop.rfmd("restore --yes"), f"NOT use {earlier}", "2 customers")
+    shop.start()
+    shop.wait_for("the new shop", lambda: shop.totals() == {"c": (1, 1_000)})
 
 
 def test_an_empty_shops_backups_displace_only_each_other(shop: Shop) -> None:

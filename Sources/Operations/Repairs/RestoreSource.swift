@@ -19,7 +19,8 @@
 //   that the daemon keeps beside its snapshots.
 // - Nothing is added to the backup of another group.
 //
-// Without a FILE or a DIR, the restore refuses the state of a shop that has started empty in place of a lost one.
+// Without a FILE or a DIR, the restore warns if the state is of a shop that has started empty in place of a lost one. It
+// refuses if that shop is still empty.
 //
 // For example, the last backup is from 03:00 and the snapshots are from 14:00. If only the journal is lost,
 // `rfmd restore` takes the backup, and rfmd reads the orders since 03:00 again. If the whole log is lost, it takes the
@@ -105,6 +106,11 @@ package final class RestoreSource {
         let folder = BackupFolder(configuration.settings)
         for path in folder.completeBackups {
             guard let lost = folder.lostShop(in: path, replacedBy: state) else { continue }
+            guard state.customers == 0 else {
+                return choices.append(
+                    "NOT use \(path), which holds \(lost.customers.counted("customer")) from before the shop started "
+                        + "empty. To get them back, restore that file instead.")
+            }
             throw TextFailure(
                 text: """
                     the newest state is of a shop that started empty, and an earlier backup holds more. \
