@@ -125,6 +125,19 @@ struct LiveRecordsTests {
         #expect(throws: Refusal.self) { try ownersAfterTrimming(Self.shop, stored: [("9", "7402118864129")]) }
     }
 
+    @Test func anEarlierImportIsNotTakenForTheSameOrdersUnderOtherIds() throws {
+        func report(otherOrdersUpdatedAt times: [Int64]) throws -> String {
+            let orders = "order no,date,customer no,total\n17,2025-09-13,K1,30.00\n18,2025-09-15,K1,20.00\n"
+            let records = LiveRecords(try importer(orders))
+            records.isTruncated = true
+            records.addStoredOwner("K1", of: "17", updatedAt: Self.day)
+            for (number, time) in times.enumerated() { records.addStoredOwner("K1", of: "\(number)", updatedAt: time) }
+            return try records.reconcile()
+        }
+        #expect(try report(otherOrdersUpdatedAt: [Self.day, Self.day]).isEmpty)
+        #expect(try report(otherOrdersUpdatedAt: [Self.day, Self.day + 60_000]).contains("2 orders from the period"))
+    }
+
     @Test func aStoredOwnerTakesOnlyTheirOwnOrder() throws {
         let orders = "order no,date,customer no,total\n17,2024-09-14,K1,30.00\n18,2024-09-15,K1,20.00\n"
         #expect(try ownersAfterTrimming(orders, stored: [("17", "K2")]) == ["17 K2", "18 K1"])

@@ -53,8 +53,9 @@ package final class LiveRecords {
     private var idCollisions: [Int32: Int32] = [:]
     /// The customer that the intake has stored for each order. These entries outlive the orders' records.
     private var storedOwners: [Int32: Int32] = [:]
-    /// The number of stored owners whose order changed within the files' time span, but is not in the files.
-    private var storedOrdersNotInFiles = 0
+    /// The times within the files' span at which a stored order changed that the files lack. Equal times count once,
+    /// because an import gives all its orders the time of their export, however old they are.
+    private var updatesNotInFiles: Set<Int64> = []
     /// The ledger's customers below this index come from the files.
     private let fileCustomerCount: Int
     /// The orders whose shared number has a suffix that no record has shown so far, by their id with that suffix.
@@ -165,8 +166,8 @@ package final class LiveRecords {
         {
             // An earlier import found this id in use, and the order must get the same suffix again.
             idCollisions[index] = ledger.customer(survivor(of: customer))
-        } else if let updatedAt, fileTimeRange.contains(updatedAt) {
-            storedOrdersNotInFiles += 1
+        } else if let updatedAt, fileTimeRange.contains(updatedAt), !hasOnlyImports {
+            updatesNotInFiles.insert(updatedAt)
         }
     }
 
@@ -385,11 +386,11 @@ package final class LiveRecords {
             text +=
                 "\(keptFromEarlierImport.counted("order was", "orders were")) assigned to another customer id by an earlier import, and \(keptFromEarlierImport == 1 ? "stays" : "stay") with that customer\n"
         }
-        if storedOrdersNotInFiles > storedOwners.count, !importer.sources.payments, !importer.keepsSalesApart,
+        if updatesNotInFiles.count > storedOwners.count, !importer.sources.payments, !importer.keepsSalesApart,
             importer.tables.contains(where: \.mayHaveOnlyNumbers)
         {
             text +=
-                "Warning: rfmd has \(storedOrdersNotInFiles.counted("order")) from the period of the files under other ids. "
+                "Warning: rfmd has \(updatesNotInFiles.count.counted("order")) from the period of the files under other ids. "
                 + "If the files have the same orders, they count twice. \(LiveRecords.orderIDAdvice)\n"
         }
         if isTruncated && !hasOnlyImports && !refundedAsOf.isEmpty {
