@@ -107,6 +107,12 @@ import Testing
     }
     #endif
 
+    @Test func aStartAfterARestoreIsNoFailure() {
+        let readiness = "[-]restore failed: catching up\n[-]intake failed: recovering\n"
+        let text = DaemonStatus(scrapedAt: 0, metrics: "", readiness: readiness).text(at: "localhost")
+        #expect(text.contains("not ready: after the restore, catching up; the intake is loading its state\n"))
+    }
+
     @Test func aServiceThatIsStartingNeedsNoRepair() {
         let status = DaemonStatus(scrapedAt: 0, metrics: "", readiness: "[-]cockpit failed: it is starting\n")
         #expect(status.text(at: "localhost").contains("not ready: the cockpit is starting\n"))

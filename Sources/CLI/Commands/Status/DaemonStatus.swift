@@ -60,11 +60,22 @@ struct DaemonStatus {
 
     // MARK: Terminal output
 
+    /// Plain words for the checks that fail during every start or restore, and pass by themselves.
+    private static let progressTexts = [
+        "recovered failed: starting": "the daemon is starting",
+        "recovered failed: recovering": "the daemon is loading its state",
+        "intake failed: starting": "the intake is starting",
+        "intake failed: recovering": "the intake is loading its state",
+        "restore failed:": "after the restore,",
+    ]
+
     /// Renders the status as text that lists at most `rows` shards. Rates per second are computed against `previous`,
     /// an earlier status.
     func text(at address: String, since previous: DaemonStatus? = nil, rows: Int = 12) -> String {
         let problems = failedChecks.map { check in
-            guard let (name, reason) = Self.stoppedService(in: check) else { return check }
+            guard let (name, reason) = Self.stoppedService(in: check) else {
+                return Self.progressTexts.reduce(check) { $0.replacing($1.key, with: $1.value) }
+            }
             if reason == ServeProcess.startingReason { return "the \(name) is starting" }
             return "the \(name) is not running: \(reason.replacing(RefusalNote.pointer, with: ""))"
         }
