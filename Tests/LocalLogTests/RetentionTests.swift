@@ -1,6 +1,7 @@
 // Tests that the sweeper deletes old, trimmed and orphaned records, and nothing else, and that it frees their space.
 import TestSupport
 import Testing
+import Threads
 import Worker
 
 @testable import LocalLog
@@ -14,6 +15,18 @@ import Worker
         try log.create("events", ["retention.ms": "\(minute)"])
         try log.sweep(at: hour)
         #expect(try log.range(of: partition) == 0..<3)
+    }
+
+    /// A busy machine can only lengthen the rest.
+    @Test func aSweepRestsLongerThanItHasHeldTheLock() throws {
+        let log = try TestLog()
+        try log.create("events", [:])
+        let sweep = Sweep(file: try log.file, now: log.start) { false }
+        let endedAt = try sweep.slice { _ in
+            TrustedClock().sleep(50)
+            return TrustedClock.monotonic()
+        }
+        #expect(TrustedClock.monotonic() - endedAt >= 150)
     }
 
     @Test func aBatchExpiresWhenItsRetentionHasPassed() throws {

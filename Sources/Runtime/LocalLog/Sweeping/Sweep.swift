@@ -2,6 +2,7 @@
 import Glibc
 import Model
 import SQLite
+import Threads
 import Worker
 
 struct Sweep {
@@ -11,11 +12,19 @@ struct Sweep {
     let now: Int64
     let isStopping: () -> Bool
 
-    /// Runs one short transaction, and then gives the writers of other processes a chance to take the lock.
+    /// Runs one short transaction, and then leaves the lock to others for three times as long. Otherwise each of their
+    /// commits would wait for a whole slice, and webhooks would queue up for as long as a large sweep lasts.
     func slice<Result: Sendable>(_ body: (Database) throws -> Result) throws -> Result {
         if isStopping() { throw Stopped() }
-        defer { usleep(1_000) }
-        return try file.write(body)
+        var lockedAt: Int64 = 0
+        let result = try file.write { database in
+            lockedAt = TrustedClock.monotonic()
+            return try body(database)
+        }
+        // After a stall of the disk, an unlimited rest would delay a stop.
+        let restMilliseconds = min(250, 1 + 3 * (TrustedClock.monotonic() - lockedAt))
+        usleep(UInt32(restMilliseconds * 1_000))
+        return result
     }
 
     /// Calls `body` for about a megabyte of rows at a time, with their last id, until the table has none in the range.
