@@ -184,7 +184,7 @@ def upgrade_and_restore(site: Installation, shop: Shop, audit: Audit, size: int,
     audit.checks += [upgrade.access, upgrade.alert]
     repair_by_upload(site, shop, audit)
     disasters.back_up_and_trade_on(site, shop, audit, called)
-    upgrade.add_spool(site)
+    upgrade.add_spool(site, shop)
     upgrade.upgrade(site, shop, audit, delivered)
     repair_by_upload(site, shop, audit)
     audit.only(*DAILY_WORK, upgrade.uploads(2))

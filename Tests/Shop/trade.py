@@ -101,6 +101,8 @@ def merges_and_erasures(shop: Shop) -> None:
     shop.redact(someone(shop, registered=False))
     shop.delete_in_segment(someone(shop))
     first.story.append("shares a browser")
+    # Only an account that has already ordered is safe from a link, and a spool keeps no order among topics.
+    shop.webhooks.await_forwarding()
     shop.webhooks.segment("alias", previousId=first.id, userId=second.id)
 
 

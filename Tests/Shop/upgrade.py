@@ -105,7 +105,11 @@ def uploads(count: int) -> Check:
     return listed_uploads
 
 
-def add_spool(site: Installation) -> None:
+def spooled(site: Installation) -> float:
+    return sum(samples(site, "receiver", "rfmd_receive_spool_records").values())
+
+
+def add_spool(site: Installation, shop: Shop) -> None:
     """This follows the last scene, because with a spool a slow restart would hold the win-backs."""
     if site.is_served:
         site.report.leave_out("the spool, which only Kafka needs")
@@ -113,6 +117,7 @@ def add_spool(site: Installation) -> None:
     site.configure({"receive": site.settings["receive"] | {"spool": {"folder": str(site.folder / "spool")}}})
     site.restart("receiver", "daemon")
     site.settle()
+    shop.webhooks.await_forwarding = lambda: site.wait_for("an empty spool", lambda: spooled(site) == 0)
 
 
 # The upgrade
@@ -152,8 +157,7 @@ def no_repeats_from_now(site: Installation) -> Check:
 @contextlib.contextmanager
 def filled_spool(site: Installation) -> Iterator[None]:
     with site.services["broker"].frozen():
-        site.wait_for(
-            "webhooks in the spool", lambda: sum(samples(site, "receiver", "rfmd_receive_spool_records").values()) > 20)
+        site.wait_for("webhooks in the spool", lambda: spooled(site) > 20)
         yield
 
 

@@ -19,6 +19,8 @@ class Webhooks:
         self.log = open(folder / "webhooks.ndjson", "w", buffering=1)
         # The path and the headers of each body that was posted.
         self.sent: dict[bytes, tuple[str, dict[str, str]]] = {}
+        # Without a spool, a webhook is in its topic as soon as it has been answered.
+        self.await_forwarding = lambda: None
 
     def shopify(self, topic: str, payload: dict) -> None:
         if topic in self.subscribed:
