@@ -30,5 +30,11 @@ import Testing
     func theSpoolKeepsWebhooksUntilKafkaHasThem(scenario: String) throws {
         try run(scenario, in: "spool", python: Self.python)
     }
+
+    @Test func theSpoolKeepsTheOrderAmongTopics() {
+        withKnownIssue("each topic is forwarded by itself, so that a missing one holds up no other") {
+            try run("order_among_topics", in: "spool", python: Self.python)
+        }
+    }
 }
 #endif

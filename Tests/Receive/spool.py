@@ -87,6 +87,17 @@ receive:
         self.drain()
         self.assertEqual([record.value() for record in self.records("hooks")], [*orders, order(40)])
 
+    def test_order_among_topics(self):
+        """The intake reads its inputs by timestamp, but the spool forwards each topic by itself."""
+        kafka.rd_kafka_mock_topic_create(self.cluster, b"calls", 1, 1)
+        self.assertEqual([self.post(body=order(1)), self.click(), self.post(body=order(2))], [200] * 3)
+        self.kill()
+        self.start()
+        self.drain()
+        self.until(lambda: self.metric("spool_records", topic="calls") == 0)
+        first, last, click = (record.timestamp()[1] for record in self.records("hooks") + self.records("calls"))
+        self.assertTrue(first < click < last, (first, click, last))
+
     def test_rejected_record(self):
         orders = [order(number) for number in range(3)]
         self.assertEqual([self.post(body=body) for body in orders], [200] * 3)
