@@ -31,9 +31,11 @@ import Testing
         try run(scenario, in: "spool", python: Self.python)
     }
 
-    @Test func theSpoolKeepsTheOrderAmongTopics() {
-        withKnownIssue("each topic is forwarded by itself, so that a missing one holds up no other") {
+    @Test func theSpoolKeepsTheOrderAmongTopics() throws {
+        try withKnownIssue("each topic is forwarded by itself, so that a missing one holds up no other") {
             try run("order_among_topics", in: "spool", python: Self.python)
+        } matching: { issue in
+            issue.comments.contains { $0.rawValue.contains("the click is not between the orders") }
         }
     }
 }

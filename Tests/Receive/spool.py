@@ -96,7 +96,7 @@ receive:
         self.drain()
         self.until(lambda: self.metric("spool_records", topic="calls") == 0)
         first, last, click = (record.timestamp()[1] for record in self.records("hooks") + self.records("calls"))
-        self.assertTrue(first < click < last, (first, click, last))
+        self.assertTrue(first < click < last, f"the click is not between the orders: {first}, {click}, {last}")
 
     def test_rejected_record(self):
         orders = [order(number) for number in range(3)]
