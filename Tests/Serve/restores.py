@@ -76,7 +76,9 @@ def test_an_empty_shops_snapshots_are_not_chosen(shop: Shop) -> None:
     expect_words(shop.rfmd("restore --yes", status=1), str(good), "1 customer", "0 customers")
 
 
-def test_a_new_shop_with_customers_is_restored_with_a_warning(shop: Shop) -> None:
+def restore_a_new_shop_beside_a_lost_shops_backup(shop: Shop) -> tuple[pathlib.Path, str]:
+    """Returns the lost shop's backup, and what the restore printed."""
+
     def back_up_customers(*names: str) -> pathlib.Path:
         shop.start(backup={"folder": str(shop.folder / "backups")})
         for name in names:
@@ -92,9 +94,21 @@ def test_a_new_shop_with_customers_is_restored_with_a_warning(shop: Shop) -> Non
     shutil.rmtree(earlier.parent)
     back_up_customers("c")
     copy.rename(earlier)
-    expect_words(shop.rfmd("restore --yes"), f"NOT use {earlier}", "2 customers")
+    return earlier, shop.rfmd("restore --yes")
+
+
+def test_a_new_shop_with_customers_is_restored_with_a_warning(shop: Shop) -> None:
+    earlier, plan = restore_a_new_shop_beside_a_lost_shops_backup(shop)
+    expect_words(plan, f"NOT use {earlier}", "2 customers")
     shop.start()
     shop.wait_for("the new shop", lambda: shop.totals() == {"c": (1, 1_000)})
+
+
+def a_lost_shops_backup_outlasts_a_restore(shop: Shop) -> None:
+    earlier, _ = restore_a_new_shop_beside_a_lost_shops_backup(shop)
+    shop.start(backup=shop.settings["backup"] | {"keep": 1})
+    shop.rfmd("backup")
+    assert earlier.exists(), "the backup was rotated away"
 
 
 def test_an_empty_shops_backups_displace_only_each_other(shop: Shop) -> None:
