@@ -116,8 +116,9 @@ import Testing
     }
 
     /// A record was not read before the move, and its slow producer stamped it too early. In the first seed, it is a link
-    /// that seems to precede the return of its erased id. In the second, two orders seem to precede the erasure.
-    @Test(arguments: [17_394_613_481_959, 13_199_744_366_243] as [UInt64])
+    /// that seems to precede the return of its erased id. In the second, two orders seem to precede the erasure. In the
+    /// third, an order that links an erased id does, so the link is dropped.
+    @Test(arguments: [17_394_613_481_959, 13_199_744_366_243, 2_872_814_693_516] as [UInt64])
     func anUnreadRecordFromASlowProducerSurvivesAMove(seed: UInt64) {
         let outcome = Simulation.run(seed)
         withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure or a return") {
