@@ -63,14 +63,15 @@ import Worker
     func closingJustAfterTheFirstMessageDoesNotAbort() throws {
         let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
         defer { rd_kafka_destroy(host) }
-        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
-        defer { rd_kafka_mock_cluster_destroy(cluster) }
-        rd_kafka_mock_topic_create(cluster, "t", 2, 1)
-        let options = ClientOptions(
-            bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
-            instance: "a")
+        // A mock cluster draws producer ids at random, so a shared one would give the same id to two threads.
+        let clusters: [OpaquePointer] = try (0..<16).map { _ in try #require(rd_kafka_mock_cluster_new(host, 1)) }
+        defer { for cluster in clusters { rd_kafka_mock_cluster_destroy(cluster) } }
         let closed = Mutex(0)
-        for thread in 0..<16 {
+        for (thread, cluster) in clusters.enumerated() {
+            rd_kafka_mock_topic_create(cluster, "t", 2, 1)
+            let options = ClientOptions(
+                bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
+                instance: "a")
             Thread.detachNewThread {
                 for delay: useconds_t in stride(from: 0, to: 1_500, by: 15) {
                     #expect(throws: Never.self) {
