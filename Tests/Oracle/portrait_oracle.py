@@ -84,12 +84,12 @@ class PortraitOracle(Oracle):
         names = self.config.given.get("actions", [])
         return next((name for name in names if isinstance(action, str) and name.lower() == action.lower()), None)
 
-    def _was_forgotten(self, customer, event):
-        """A Debezium snapshot read emits no events, but unlike other backfill it cannot add a rolled-up order again."""
+    def _for_orders(self, event):
+        """A Debezium snapshot row that is read directly emits no events, but changes its order as a live record does."""
         if self.config.given.get("route") == "debezium":
             event = copy(event)
             event.backfill = False
-        return super()._was_forgotten(customer, event)
+        return event
 
     def _creates_customer(self, event):
         """A visit under an alias counts for the survivor, which is not anonymous."""
@@ -155,7 +155,7 @@ class PortraitOracle(Oracle):
         return self._collect(customer, event, True)
 
     def _refund(self, customer, event):
-        return self._collect(customer, event, super()._refund(customer, event))
+        return self._collect(customer, event, super()._refund(customer, self._for_orders(event)))
 
     def _click(self, customer, event):
         is_new = super()._click(customer, event)
@@ -165,7 +165,7 @@ class PortraitOracle(Oracle):
 
     def _purchase(self, customer, event):
         previous = customer.orders.get(event.order_id)
-        is_new = super()._purchase(customer, event)
+        is_new = super()._purchase(customer, self._for_orders(event))
         if customer.orders.get(event.order_id) is not previous:
             # The order is new, or it was refunded and is paid again.
             merge = portrait.replace_values
@@ -175,7 +175,7 @@ class PortraitOracle(Oracle):
 
     def _order(self, customer, event):
         previous = customer.orders.get(event.order_id)
-        is_new = super()._order(customer, event)
+        is_new = super()._order(customer, self._for_orders(event))
         merge = portrait.replace_values if is_new else portrait.fill_in_values
         return self._collect(customer, event, is_new, self._merge_dimensions(customer, event, previous, merge))
 
