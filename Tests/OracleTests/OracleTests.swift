@@ -68,11 +68,24 @@ struct OracleTests {
     }
     #endif
 
-    @Test("generated portraits and tags, with no contact details in the output")
-    func randomPortraits() throws {
-        let seeds = TestMode.choose(quick: "2", short: "12", long: "120")
-        let run = try compare(["--seed", "1", "--seeds", seeds], script: "compare_portraits.py")
+    /// The next test runs seed 79.
+    @Test(
+        "generated portraits and tags, with no contact details in the output",
+        arguments: TestMode.choose(quick: [1...2], short: [1...12], long: [1...78, 80...120]))
+    func randomPortraits(seeds: ClosedRange<Int>) throws {
+        let arguments = ["--seed", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
+        let run = try compare(arguments, script: "compare_portraits.py")
         #expect(run.status == 0, "\(run.errorText)")
+    }
+
+    @Test("ordered_since still holds 400 days after the order was refunded")
+    func orderedSinceOutlastsARefundedOrder() throws {
+        let run = try compare(["--seed", "79"], script: "compare_portraits.py")
+        withKnownIssue("a click's time is kept for good, but a fully refunded order expires without a trace") {
+            #expect(run.status == 0, "\(run.errorText)")
+        } matching: { _ in
+            run.errorText.contains(/rfmd +\{"type": "rfm\.tag\.left\.v1".*"tag": "by_ordered_since"/)
+        }
     }
 
     #if SLOW_TESTS
