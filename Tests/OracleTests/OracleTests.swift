@@ -84,7 +84,7 @@ struct OracleTests {
         withKnownIssue("a click's time is kept for good, but a fully refunded order expires without a trace") {
             #expect(run.status == 0, "\(run.errorText)")
         } matching: { _ in
-            run.errorText.contains(/rfmd +\{"type": "rfm\.tag\.left\.v1".*"tag": "by_ordered_since"/)
+            run.errorText.contains(/rfmd .*tag\.left.*"c2".*"decided_at": "2025-03-01T.*"tag": "by_ordered_since"/)
         }
     }
 
