@@ -85,7 +85,7 @@ class PortraitOracle(Oracle):
         return next((name for name in names if isinstance(action, str) and name.lower() == action.lower()), None)
 
     def _for_orders(self, event):
-        """A Debezium snapshot row that is read directly emits no events, but changes its order as a live record does."""
+        """A directly read Debezium snapshot row emits no events, but changes its order as a live record does."""
         if self.config.given.get("route") == "debezium":
             event = copy(event)
             event.backfill = False
