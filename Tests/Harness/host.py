@@ -39,7 +39,7 @@ class Host:
         """Ends all processes, and saves their core files. The caller may then delete the folder."""
         try:
             for service in self.services.values():
-                service.crash()
+                service.close()
         finally:
             keep_cores(self.folder)
 

@@ -3,8 +3,10 @@
 import contextlib
 import fcntl
 import http.client
+import os
 import pathlib
 import re
+import select
 import shutil
 import signal
 import socket
@@ -81,6 +83,16 @@ def keep_cores(folder: pathlib.Path) -> None:
             shutil.move(path, f"core-{uuid.uuid4().hex}")
 
 
+def open_children(parent: int) -> Iterator[int]:
+    """Yields a descriptor for each child of a process. Unlike an id, it cannot come to mean another process."""
+    for thread in pathlib.Path(f"/proc/{parent}/task").iterdir():
+        # A thread or a child may end at any moment.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            for child in (thread / "children").read_text().split():
+                with contextlib.suppress(ProcessLookupError):
+                    yield os.pidfd_open(int(child))
+
+
 class Service:
     """A shell command that keeps running, logs to NAME.out, and dies with the thread that started it."""
 
@@ -103,6 +115,16 @@ class Service:
 
     def crash(self) -> None:
         self.stop(self.crash_signal)
+
+    def close(self) -> None:
+        """Ends the command and its children. After a mere crash, a nightly job may still write to the folder."""
+        children = list(open_children(self.process.pid)) if self.process.poll() is None else []
+        self.crash()
+        for child in children:
+            with contextlib.suppress(ProcessLookupError):
+                signal.pidfd_send_signal(child, signal.SIGKILL)
+            select.select([child], [], [], TIMEOUT)
+            os.close(child)
 
     @contextlib.contextmanager
     def frozen(self) -> Iterator[None]:
