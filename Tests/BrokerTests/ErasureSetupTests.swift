@@ -19,7 +19,9 @@ extension BrokerTests {
             _ = try fixture.awaitEvents("the buyer's tier", daemon) { !$0.isEmpty }
             try daemon.stop()
             let mapped = try fixture.read(fixture.outputs.events)
-            #expect(mapped.compactMap { $0.header("rfm-timestamp") } == [String(ahead)])
+            // The intake's own filler is capped too, if its batch took more than a second.
+            let purchases = mapped.filter { $0.key == Array("c1".utf8) }
+            #expect(purchases.map { $0.header("rfm-timestamp") } == [String(ahead)])
             let latest = TrustedClock().now() + 1_000
             #expect(mapped.allSatisfy { $0.timestamp ?? .max <= latest })
         }
