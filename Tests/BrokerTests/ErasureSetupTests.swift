@@ -12,7 +12,11 @@ extension BrokerTests {
         @Test func aFutureTimestampIsCappedButItsRecordStillCounts() throws {
             let fixture = try DaemonFixture("future-stamp", partitions: 1)
             fixture.hasErasure = true
-            let daemon = try fixture.startDaemon { $0.extraYAML = "erasure: {}\npartitions: 1" }.awaitReady()
+            let daemon = try fixture.startDaemon {
+                $0.extraYAML = "erasure: {}\npartitions: 1"
+                // Erasure trims the intake's topic once there are this many snapshots.
+                $0.snapshotsKept = 20
+            }.awaitReady()
             let ahead = TrustedClock().now() + 50 * 60_000
             let record = NewRecord("c1", purchase("c1", "e1", "9.00", CivilTime.text(ahead)), timestamp: ahead)
             try fixture.producer().send([record], to: fixture.inputs[0], partition: 0)
@@ -22,6 +26,10 @@ extension BrokerTests {
             // The intake's own filler is capped too, if its batch took more than a second.
             let purchases = mapped.filter { $0.key == Array("c1".utf8) }
             #expect(purchases.map { $0.header("rfm-timestamp") } == [String(ahead)])
+            for record in mapped {
+                guard let original = record.header("rfm-timestamp") else { continue }
+                #expect(try #require(Int64(original)) > #require(record.timestamp), "only a capped record has it")
+            }
             let latest = TrustedClock().now() + 1_000
             #expect(mapped.allSatisfy { $0.timestamp ?? .max <= latest })
         }
