@@ -114,7 +114,7 @@ let package = Package(
         library("Runtime/Worker", ["CMemory", "Model", "Rules", "Engine", "Codec", "Threads", "Intake"], optimised),
         library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "CThread", "Model", "Threads", "Worker"]),
         library("Runtime/LocalLog", ["Model", "Disk", "SQLite", "Threads", "Worker"], optimised),
-        library("Runtime/SnapshotStore", ["CZstd", "Model", "Disk", "Threads", "Worker"]),
+        library("Runtime/SnapshotStore", ["CZstd", "Model", "Codec", "Disk", "Threads", "Worker"]),
 
         // Deliver: follows rfmd's events, and sends them to other systems.
         library("Deliver/Feed", ["Model", "Codec", "Threads", "Intake", "Worker"]),
@@ -171,8 +171,7 @@ let package = Package(
             "Operations/Topics",
             [
                 "Model", "Rules", "Codec", "Threads", "TextIO", "Processes", "Telemetry", "Intake", "Worker",
-                "SnapshotStore",
-                "Settings", "Config", "Offline", "Folders",
+                "SnapshotStore", "Settings", "Config", "Backup", "Offline", "Folders",
             ]),
         library(
             "Operations/DeadLetters",

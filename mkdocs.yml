@@ -74,6 +74,7 @@ nav:
       - operate/size.md
       - operate/move.md
       - operate/kafka.md
+      - operate/failover.md
   - Reference:
       - reference/configuration.md
       - reference/commands.md
@@ -114,5 +115,6 @@ nav:
           - development/formats/log.md
           - development/formats/queue.md
           - development/formats/snapshot.md
+          - development/formats/snapshot-copy.md
           - development/formats/version.md
           - development/formats/versions-topic.md

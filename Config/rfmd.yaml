@@ -45,7 +45,7 @@ activity: { half_lives: [7d, 28d] }
 outputs:
   topics: { tier: rfm.tier-changes, lifecycle: rfm.lifecycle-changes, warnings: rfm.churn-warnings }
   format: structured
-snapshots: { folder: /var/lib/rfmd/snapshots, every: 5m, keep: 2 }
+snapshots: { folder: /var/lib/rfmd/snapshots, every: 5m, keep: 2 }   # add 'in_kafka: true' so that any instance can take over
 # limits: { customers_per_shard: 2000000, bytes_per_shard: 512MiB }   # per partition; defaults: 100000000 customers, no byte limit
 workers: 1
 emit_from: first-start

@@ -13,6 +13,8 @@ const REMEDIES = {
   clock_leapt: 'resume --clock-is-right',
   state_ahead: 'recount --keep-orders',
   service_stopped: 'reload',
+  shards_unserved: 'status',
+  snapshot_copies_failing: 'status',
   pull_failed: 'status',
   backup_unmounted: 'backup',
   backup_failed: 'backup',

@@ -47,6 +47,16 @@ import Worker
         OverrideChanges(try #require(shop.published).edits, under: try write(text))
     }
 
+    @Test func aCockpitOnAnotherMachineOnlyPauses() throws {
+        let machine = try TemporaryFolder()
+        try shop.rewriteFile(EditedShop.text + "snapshots: { folder: \(machine.url.path), in_kafka: true }\n")
+        #expect(try shop.post(tier(7), expecting: 409)["title"] as? String == "this cockpit cannot check edits")
+        try shop.post(change("pause", "back", "{}"))
+        try LoadedFile.save(try #require(shop.file as? LiveConfiguration).file)
+        try shop.post(tier(7))
+        #expect(shop.head == 2)
+    }
+
     #if SLOW_TESTS
     @Test func aCopiedEditOutlastsAForgottenReload() throws {
         try shop.post(tier(7))

@@ -146,6 +146,8 @@ import Testing
             (all.edits, "edits"), (all.undos, "undos"), (all.outages, "outages of a source"),
             (all.filesWhileTimeStands, "files while the time stands still"),
             (all.followerQueries, "follower queries"), (all.droppedShards, "shards dropped by followers"),
+            (all.lostDisks, "lost disks"), (all.fromCopy, "recoveries from a copy"),
+            (all.trimmedCopies, "deletions of old copies"),
         ] { #expect(count > 5, "expected more than 5 \(counterName), got \(count)") }
         for situation in IdentitySituation.allCases { #expect(all[situation] > 0, "\(situation) never occurred") }
         #expect(all.percent(all.waivedRuns) <= 55, "\(all.waiverSummary)")
@@ -267,6 +269,7 @@ import Testing
         .recountSkipsRecord: "ends with the orders",
         .undoneImportRead: "ends with the orders",
         .strangersOverlooked: "what the wrong file said",
+        .restoreNotCopied: "refused to start although no fault justifies it",
     ]
 
     #if SLOW_TESTS
@@ -288,6 +291,19 @@ import Testing
     func wrongFitsAreDetected(mutation: Mutation, violation: String) {
         #expect(
             (1...25).contains { seed in
+                Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
+            })
+    }
+    #endif
+
+    #if SLOW_TESTS
+    @Test(arguments: [
+        (Mutation.trimmedPastCopies, "reaches fewer than two copies"), (.damagedCopySealed, "the copy of batch"),
+        (.trimmedPastCopies, "refused to start although no fault justifies it"),
+    ])
+    func wrongCopiesAreDetected(mutation: Mutation, violation: String) {
+        #expect(
+            (1...UInt64(mutation.seedBudget)).contains { seed in
                 Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
             })
     }
@@ -343,7 +359,8 @@ extension Mutation {
             .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount:
             100
         case .digestNotCompared, .staleKeysUnread, .announcementsForgotten, .recountSkipsRecord: 100
-        case .undoneImportRead, .strangersOverlooked: 25
+        case .undoneImportRead, .strangersOverlooked, .trimmedPastCopies, .damagedCopySealed: 25
+        case .restoreNotCopied: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }

@@ -312,7 +312,10 @@ import Threads
             executors: ThreadExecutorFactory(),
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             feedWatchdog: {}, replaysOlderEngines: true)
-        let recoveryInputs = ShardRecoveryInputs(index: 0, committed: committed, journal: journal, retained: nil)
+        let files = storage.list(group: options.group, shard: 0)
+        let listing = SnapshotListing(usable: files.usable.map(StoredSnapshot.file), damaged: files.damaged)
+        let recoveryInputs = ShardRecoveryInputs(
+            index: 0, committed: committed, journal: journal, retained: nil, listing: listing)
         return ShardRecovery(context, options, recoveryInputs, randomID: { Digest(high: 3, low: 4) })
     }
 }

@@ -120,6 +120,24 @@ tests:
         exp_samples:
           - { labels: '{kind="backup_failed"}', value: 1 }
 
+  # Of three groups, one serves all shards, one has lost an instance, and one has an instance that is stuck.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_group_shards{job="whole", instance="a"}', values: '12x10' }
+      - { series: 'rfmd_shards{job="whole", instance="a"}', values: '6x10' }
+      - { series: 'rfmd_shards{job="whole", instance="b"}', values: '6 6 0 6x7' }
+      - { series: 'rfmd_health_problems{job="whole", instance="a", kind="shards_unserved"}', values: '0x10' }
+      - { series: 'rfmd_group_shards{job="lost", instance="a"}', values: '12x10' }
+      - { series: 'rfmd_shards{job="lost", instance="a"}', values: '6x10' }
+      - { series: 'rfmd_shards{job="lost", instance="b"}', values: '6 stale' }
+      - { series: 'rfmd_health_problems{job="stuck", instance="a", kind="shards_unserved"}', values: '1x10' }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="RfmdShardsUnserved", alertstate="firing"})'
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{job="lost"}', value: 1 }
+          - { labels: '{job="stuck"}', value: 1 }
+
   # An instance stops responding. In the last case, the job has no targets at all.
   - interval: 1m
     input_series:

@@ -20,6 +20,16 @@ groups:
           summary: rfmd is running but not processing records
           description: "{{ $labels.instance }} has not been ready for ten minutes. `rfmd status` and /readyz?verbose give the reason."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdNotReady"
+      - alert: RfmdShardsUnserved
+        expr: >-
+          max by (job) (rfmd_health_problems{kind="shards_unserved"}) > 0
+          or sum by (job) (rfmd_shards) < max by (job) (rfmd_group_shards)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: nobody serves some of rfmd's shards
+          description: "No instance has served some shards, or the intake, for two minutes. Their customers get no events."
+          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdShardsUnserved"
       - alert: RfmdBrokersAway
         expr: rfmd_brokers_reachable == 0
         for: 5m
@@ -148,7 +158,7 @@ groups:
           description: "{{ $labels.instance }} finds no good backup in backup.folder."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdBackupMissing"
       - alert: RfmdProblem
-        expr: rfmd_health_problems{kind=~"backup_(unreachable|unmounted|failed)|webhooks_missed|orders_not_updated|pull_failed"} > 0
+        expr: rfmd_health_problems{kind=~"backup_(unreachable|unmounted|failed)|webhooks_missed|orders_not_updated|pull_failed|snapshot_copies_failing"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -55,7 +55,7 @@ extension OutputTopics {
         // If a ladder has one of these names, the key belongs to the ladder.
         let others: [String: WritableKeyPath<OutputTopics, String>] = [
             "tags": \.tags, "actions": \.actions, "trials": \.trials, "identity": \.identity, "requests": \.requests,
-            "relay": \.relay, "erased": \.erased, "profiles": \.profiles, "alerts": \.alerts,
+            "relay": \.relay, "erased": \.erased, "profiles": \.profiles, "alerts": \.alerts, "snapshots": \.snapshots,
         ]
         for (key, output) in others {
             let standard = self[keyPath: output]

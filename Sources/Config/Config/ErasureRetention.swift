@@ -16,10 +16,11 @@ package struct ErasureRetention: Sendable {
     private let policy: ErasurePolicy
     private let outputs: OutputTopics
     private let bootstrap: String
-    /// How long a record stays in the intake's output topic, in ms. The intake is the mapping and repartition stage.
-    /// That topic has unlimited retention, and rfmd trims it. This delay covers the time until rfmd has deleted the
-    /// record and has written a no-op record, which lets the broker close the segment.
+    /// How long a record stays in the intake's output topic, or among the copies of snapshots, in ms. Those topics have
+    /// unlimited retention, and rfmd trims them. This delay covers the time until rfmd has deleted the record and has
+    /// written another, which lets the broker close the segment.
     private let trimDelay: Int64
+    private let trimmedTopics: [String]
 
     /// Returns nil if `erasure` is not configured.
     package init?(_ configuration: Configuration) {
@@ -28,7 +29,8 @@ package struct ErasureRetention: Sendable {
         self.policy = policy
         outputs = configuration.outputs
         bootstrap = configuration.settings.kafka.bootstrap
-        trimDelay = Int64(snapshots.keep + 3) * max(policy.period, snapshots.interval)
+        trimmedTopics = [outputs.events] + (snapshots.isInKafka ? [outputs.snapshots] : [])
+        trimDelay = Int64(snapshots.generations + 3) * max(policy.period, snapshots.interval)
     }
 
     /// How long a topic that is neither compacted nor trimmed keeps its records, in ms.
@@ -45,7 +47,7 @@ package struct ErasureRetention: Sendable {
         if isCompacted(configuration) {
             values.append(("max.compaction.lag.ms", period))
             values.append(("delete.retention.ms", min(period, day)))
-        } else if topic != outputs.events {
+        } else if !trimmedTopics.contains(topic) {
             values.append(("retention.ms", recordRetention))
         }
         values.append(("file.delete.delay.ms", min(period, 60_000)))
@@ -101,7 +103,7 @@ package struct ErasureRetention: Sendable {
             // The tombstone names the id too, and only a second compaction removes it.
             return max(limit("max.compaction.lag.ms"), limit("delete.retention.ms")) > policy.within / 5
         }
-        let kept = topic == outputs.events ? trimDelay : limit("retention.ms")
+        let kept = trimmedTopics.contains(topic) ? trimDelay : limit("retention.ms")
         return limit("segment.ms") > policy.within - kept
     }
 }

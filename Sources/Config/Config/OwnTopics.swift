@@ -42,6 +42,7 @@ package struct OwnTopics {
         let baseSettings = [("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "delete")]
         let events = outputs.eventTopics(ladders: ladders, using: optionalOutputs).sorted()
         var topics = events.map { TopicSpecification(name: $0, partitions: partitions, configuration: baseSettings) }
+        let unlimited = baseSettings + [("retention.ms", "-1"), ("retention.bytes", "-1")]
         let compacted = [baseSettings[0], ("cleanup.policy", "compact")]
         topics += [
             TopicSpecification(
@@ -49,9 +50,7 @@ package struct OwnTopics {
                 configuration: baseSettings + [
                     ("max.message.bytes", String(maxInputMessageBytes + Limits.deadLetterMarginBytes))
                 ]),
-            TopicSpecification(
-                name: outputs.journal, partitions: partitions,
-                configuration: baseSettings + [("retention.ms", "-1"), ("retention.bytes", "-1")]),
+            TopicSpecification(name: outputs.journal, partitions: partitions, configuration: unlimited),
             TopicSpecification(name: outputs.versions, partitions: 1, configuration: compacted),
         ]
         if hasIntake { topics += intakeTopics(partitions, brokers) }
@@ -66,6 +65,11 @@ package struct OwnTopics {
         }
         if optionalOutputs.contains(.profiles) {
             topics.append(TopicSpecification(name: outputs.profiles, partitions: partitions, configuration: compacted))
+        }
+        if optionalOutputs.contains(.snapshots) {
+            // Only whole segments leave the brokers' disks, and the default size is many times that of a copy.
+            let settings = unlimited + [("segment.bytes", String(64 << 20))]
+            topics.append(TopicSpecification(name: outputs.snapshots, partitions: partitions, configuration: settings))
         }
         return topics.map { retention?.applied(to: $0) ?? $0 }
     }

@@ -168,11 +168,11 @@ extension Configuration {
     /// The name changes since the daemon's last run. The list is empty if the previous names are unknown.
     package var portraitChanges: [PortraitNames.Change] { savedPortraitNames.map(PortraitNames(self).changes) ?? [] }
 
-    /// The optional outputs that these rules use, plus the outputs for any tags and playbooks that this configuration
-    /// removes.
+    /// The optional outputs that this configuration uses, plus the outputs for any tags and playbooks that it removes.
     package var optionalOutputs: OptionalOutputs {
         version.optionalOutputs.union(savedPortraitNames?.optionalOutputs ?? [])
             .union(settings.cockpit.allowsEditing ? [.tags, .actions, .trials] : [])
+            .union(settings.snapshots.isInKafka ? .snapshots : [])
     }
 
     var changeWarnings: [(location: FileLocation, key: String, message: String)] {

@@ -73,6 +73,7 @@ struct ReloadRule: Sendable {
         restart("outputs.format", [.daemon]) { $0.settings.outputs.format },
         restart("snapshots.every", [.daemon]) { $0.settings.snapshots.interval },
         restart("snapshots.keep", [.daemon]) { $0.settings.snapshots.keep },
+        restart("snapshots.in_kafka", [.daemon, .cockpit]) { $0.settings.snapshots.isInKafka },
         restart("workers", [.daemon]) { $0.settings.workers },
 
         restart("snapshots.folder", [.cockpit]) { $0.settings.snapshots.folder.value },
@@ -131,6 +132,7 @@ extension ReloadRule.Change {
         // Removing the last tag or playbook still emits events to its topic, so both configurations count.
         let ladders = new.version.ladders + old.version.ladders
         let optional = new.version.optionalOutputs.union(old.version.optionalOutputs)
+            .union(new.settings.snapshots.isInKafka ? .snapshots : [])
         func topics(_ outputs: OutputTopics) -> [String] {
             outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)
         }

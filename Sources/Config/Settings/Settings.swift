@@ -204,4 +204,9 @@ package struct SnapshotSettings: Sendable {
     /// The interval between snapshots, in milliseconds.
     package var interval: Int64 = 300_000
     package var keep = 2
+    /// Whether copies of the snapshots are kept in a topic. It is false on the embedded log.
+    package var isInKafka = false
+
+    /// How many snapshots it takes until no older one is needed. The two copies in Kafka may lag one snapshot behind.
+    package var generations: Int { isInKafka ? max(keep, 3) : keep }
 }

@@ -20,7 +20,7 @@ package struct SnapshotFolders: Sendable {
     }
 
     package let path: String
-    private let group: String
+    let group: String
     /// Nil without erasure.
     private let maxAge: Int64?
     private let undoPoint: UndoPoint
@@ -142,7 +142,7 @@ package struct SnapshotFolders: Sendable {
 
     /// A snapshot holds people who were erased just after it was written, so with erasure its age counts from then.
     /// Otherwise it counts from the move, which has changed the file's status.
-    private func expiry(of file: String, setAsideAt: Int64? = nil) -> Int64? {
+    func expiry(of file: String, setAsideAt: Int64? = nil) -> Int64? {
         var status = stat()
         guard lstat(file, &status) == 0 else { return nil }
         if let maxAge, !file.hasSuffix(topicCopyName) {

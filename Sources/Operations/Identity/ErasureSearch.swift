@@ -217,11 +217,28 @@ package struct ErasureSearch {
     private func searchTopic(_ topic: String, _ topics: LiveTopics) -> Place {
         var place = Place(kind: .topic, name: topic)
         do throws(TextFailure) {
-            try topics.forEachRecord(of: topic) { record, _ in
-                if matches(topic, key: record.key, value: record.value) { place.hits += 1 }
+            try search(topic, counting: &place.hits) { visit throws(TextFailure) in
+                try topics.forEachRecord(of: topic) { record, _ in visit(record.key, record.value) }
             }
         } catch { place.failure = error.text }
         return place
+    }
+
+    /// Counts the matches in the records of a topic, whose keys and values `read` passes to its argument.
+    private func search(
+        _ topic: String, counting count: inout Int,
+        read: ((UnsafeRawBufferPointer?, UnsafeRawBufferPointer?) -> Void) throws(TextFailure) -> Void
+    ) throws(TextFailure) {
+        guard topic == outputs.snapshots && ownTopics.contains(topic) else {
+            return try read { if matches(topic, key: $0, value: $1) { count += 1 } }
+        }
+        // What is left of a copy does not say which chunk is the header, so any that holds no customers counts as one.
+        func search(_ chunk: UnsafeRawBufferPointer) {
+            count += (try? hits(in: chunk, isHeader: false)) ?? (matcher.isInBinary(chunk) ? 1 : 0)
+        }
+        var copies = CopySearch()
+        defer { copies.finish(search) }
+        try read { copies.add(key: $0, value: $1, search) }
     }
 
     // MARK: Databases
@@ -307,7 +324,9 @@ package struct ErasureSearch {
     private func searchSegment(_ path: String, of topic: String) -> Place {
         var place = Place(kind: .segment, name: path)
         do throws(TextFailure) {
-            try SegmentFile.read(path) { key, value in if matches(topic, key: key, value: value) { place.hits += 1 } }
+            try search(topic, counting: &place.hits) { visit throws(TextFailure) in
+                try SegmentFile.read(path) { visit($0, $1) }
+            }
         } catch { place.failure = error.text }
         return place
     }

@@ -4,6 +4,7 @@ import Backup
 import Codec
 import Config
 import Engine
+import Folders
 import Model
 import Offline
 import Settings
@@ -48,7 +49,7 @@ struct ShardCopies {
         } catch {
             throw TextFailure(text: error.text)
         }
-        let shards = CommittedShards(live.outputs, client, live.reader, storage) {}
+        let shards = CommittedShards(live.outputs, client, live.reader, storage, copies: configuration.snapshotTopic) {}
         for journal in journals {
             let loaded: (ShardCopy, Int64)
             if let kept = earlier?.shard { loaded = kept } else { loaded = try load(journal, shards, topic) }

@@ -33,14 +33,14 @@ struct FollowerSetup {
             options.bounds.maxBufferedBytes = max(FollowerSetup.maxBufferedBytes / Int(count), 64 << 10)
             let name = "\(client.instance)-\(number)"
             let prefetch = PrefetchLimits(followedPartitions: options.shards.count * 2)
-            return Follower(
-                options,
-                FollowerPorts(
-                    source: { () throws(TransportFailure) in
-                        try client.consumer(name: name, prefetch: prefetch, intake: intake, clock: clock)
-                    },
-                    reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
-                    executors: ThreadExecutorFactory(), storage: storage, clock: clock, observe: observe))
+            var ports = FollowerPorts(
+                source: { () throws(TransportFailure) in
+                    try client.consumer(name: name, prefetch: prefetch, intake: intake, clock: clock)
+                },
+                reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
+                executors: ThreadExecutorFactory(), storage: storage, clock: clock, observe: observe)
+            ports.copies = configuration.snapshotTopic
+            return Follower(options, ports)
         }
     }
 

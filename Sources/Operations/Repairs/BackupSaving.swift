@@ -93,10 +93,11 @@ package struct BackupSaving {
         }
     }
 
-    /// Whether the daemon has left snapshots, but Kafka has no journal.
+    /// Whether the daemon has left snapshots or copies of them, but Kafka has no journal.
     package func hasLostJournal(_ configuration: Configuration) throws -> Bool {
-        guard SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true else { return false }
         let client = configuration.brokers(instance: "backup")
+        let hasFiles = SnapshotFolders(configuration.settings).current?.newest.isDaemonsWork == true
+        guard try hasFiles || client.ask(client.hasCopies(in: configuration.snapshotTopic)) else { return false }
         return try !client.ask(client.hasJournal(configuration.outputs))
     }
 
@@ -166,6 +167,7 @@ package struct BackupSaving {
         }
         if isLenient && options.shards == 0 {
             while !storage.list(group: client.group, shard: options.shards).usable.isEmpty { options.shards += 1 }
+            if snapshots.isInKafka { options.shards = max(options.shards, partitions[topics.snapshots] ?? 0) }
         }
         if options.shards == 0 || partitions[topics.versions] == nil {
             return writer.manifest.omissions.append(
@@ -174,7 +176,7 @@ package struct BackupSaving {
         }
         let (reader, clock, line) = (try client.reader(), TrustedClock(), reporter.makeProgressLine())
         defer { line?.end() }
-        let shards = CommittedShards(topics, client, reader, storage) {
+        let shards = CommittedShards(topics, client, reader, storage, copies: configuration.snapshotTopic) {
             line?.show("reading part \(writer.manifest.partitions + 1) of \(options.shards)")
         }
         let backupCut = BackupCut(options, reader, clock, writer) { line?.show("reading \($0)") }

@@ -81,6 +81,16 @@ package final class LiveRestorePorts: RestoreCluster, RestorePorts {
         return try (storage(), .file(in: folder))
     }
 
+    package func copy(_ snapshots: [SnapshotIdentity]) throws {
+        guard let topic = configuration.snapshotTopic else { return }
+        let (storage, writer) = (try storage(), try patiently(CopyWriter(topic, on: deletion.client, reader: reader)))
+        for snapshot in snapshots {
+            // A topic that was created a moment ago may be unknown to its leader.
+            _ = try range(of: topic.partition(snapshot.shard))
+            try writer.copy(snapshot, from: storage, id: randomID().low, now: clock.unconfirmedNow())
+        }
+    }
+
     package func keep(_ bytes: [UInt8]) throws -> [UInt8] {
         var all: [UInt8] = []
         if access(keptPath, F_OK) == 0 { try StreamFile.copy(keptPath) { all += $0 } }

@@ -73,6 +73,7 @@ package struct Recount {
                     "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
         }
+        try SnapshotFolders(configuration.settings).fetchCopies(configuration, reporter)
         let inputs = try RecountInputs(configuration, reporter)
         let losses = try RecountLosses(configuration, inputs, choices, reporter)
         try losses.check(acceptsLoss: choices.acceptsLoss)
@@ -95,6 +96,7 @@ package struct Recount {
         steps.ownsRequests = losses.ownsTopics
         steps.keepsMerges = !losses.keptMerges.isEmpty
         steps.deletesProfiles = try movesProfiles()
+        steps.hasCopies = configuration.settings.snapshots.isInKafka
         steps.isMarked = isRestoring
         let ports = LiveRecountPorts(
             deletion: deletion, versions: versions, losses: losses, kept: kept, scratchMark: scratchMarkPath(inputs),
@@ -126,7 +128,9 @@ package struct Recount {
 
     private func confirmDeletion(_ inputs: RecountInputs) throws(TextFailure) {
         var owner = configuration.stateOwner
-        if configuration.settings.hasRemoteTopics && inputs.hasState && inputs.snapshotTime == nil {
+        if inputs.hasState, let others = try? OtherInstances(configuration) {
+            owner += "\n\(others.place), and a recount here cannot keep them."
+        } else if configuration.settings.hasRemoteTopics && inputs.hasState && inputs.snapshotTime == nil {
             owner += "\nIts snapshots are not in snapshots.folder, so the state may belong to another installation."
         }
         if !confirm("\(owner)\nDelete its state, and recount?") { throw TextFailure(text: "nothing was changed") }

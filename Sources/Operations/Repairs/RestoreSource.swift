@@ -73,6 +73,7 @@ package final class RestoreSource {
         folders = SnapshotFolders(configuration.settings)
         saving = BackupSaving(reporter)
         scratch = try ScratchFolder()
+        try folders.fetchCopies(configuration, reporter)
     }
 
     /// The sentences that this adds to the plan.

@@ -1,8 +1,11 @@
 // Notices an unfinished restore, and lost topics that a start would quietly create anew. It runs before anything is
 // written, so that a wrong `kafka.bootstrap` leaves no trace, and a repair finds everything as the accident left it.
+import Backup
+import Codec
 import Config
 import Folders
 import Intake
+import SnapshotStore
 import Threads
 import Worker
 
@@ -78,6 +81,18 @@ package struct LostTopicCheck: Sendable {
 }
 
 extension Brokers {
+    /// Whether the topic has a copy of a snapshot that a daemon has written.
+    package func hasCopies(in topic: SnapshotTopic?) throws(TransportFailure) -> Bool {
+        guard let topic else { return false }
+        let reader = try reader()
+        defer { reader.close() }
+        for partition in try topics().partitions(of: topic.name) {
+            let copies = try topic.list(shard: partition.partition, reader, progress: {})
+            if copies.contains(where: { $0.identity.record?.isDaemonsWork == true }) { return true }
+        }
+        return false
+    }
+
     /// False if the journal is missing, was never written, or has lost all of its records.
     package func hasJournal(_ outputs: OutputTopics) throws(TransportFailure) -> Bool {
         let reader = try reader()

@@ -9,6 +9,7 @@ import Model
 import Processes
 import Rules
 import Settings
+import SnapshotStore
 import Telemetry
 import Worker
 
@@ -59,6 +60,8 @@ package struct TopicPreparation: Sendable {
     package var optionalOutputs: OptionalOutputs
     /// The snapshot interval in milliseconds.
     let snapshotIntervalMilliseconds: Int64
+    /// How much older than the newest snapshot the newest copy in Kafka may be, in milliseconds.
+    var copyIntervalMilliseconds: Int64 = 0
     let admin: any TopicAdmin
     /// Runs before any topic is created, if the group may have state. It receives the journal's partition count.
     package var checkUpgrade: @Sendable (Int32) -> Problem? = { _ in nil }
@@ -66,6 +69,8 @@ package struct TopicPreparation: Sendable {
     package var checkIdentity: @Sendable ([String: Int32]) -> Problem? = { _ in nil }
     /// Runs last, once the topics exist and every other check has passed. Returns a reason to refuse the file.
     package var checkEdits: @Sendable () throws(TransportFailure) -> String? = { nil }
+    /// Runs after that if the journal existed already. It receives the journal's partition count.
+    package var readJournal: @Sendable (Int32) throws(TransportFailure) -> Void = { _ in }
     /// Runs first, with the existing topics.
     package var lostTopicCheck: LostTopicCheck?
     var retention: ErasureRetention?
@@ -237,6 +242,7 @@ package struct TopicPreparation: Sendable {
         if let reason = try checkEdits() {
             return .failure(.upgradeRefused(DaemonRefusal(reason, exitCode: ExitCode.configuration)))
         }
+        if let shards = existing[outputs.journal] { try readJournal(shards) }
         return .success(result)
     }
 
@@ -305,23 +311,24 @@ package struct TopicPreparation: Sendable {
 
     private func compactionProblem(_ input: String, _ configuration: [String: String]) -> String? {
         guard configuration["cleanup.policy"]?.contains("compact") ?? false else { return nil }
-        if let lag = Int64(configuration["min.compaction.lag.ms"] ?? ""), lag > 2 * snapshotIntervalMilliseconds {
-            return nil
-        }
+        let needed = 2 * (snapshotIntervalMilliseconds + copyIntervalMilliseconds)
+        if let lag = Int64(configuration["min.compaction.lag.ms"] ?? ""), lag > needed { return nil }
+        let copies = copyIntervalMilliseconds > 0 ? ", and twice the time between copies" : ""
         return
             "the input topic '\(input)' is compacted, so its records could not be read again after a crash: set its cleanup.policy to delete, "
-            + "or its min.compaction.lag.ms to more than \(2 * snapshotIntervalMilliseconds) (twice snapshots.every)"
+            + "or its min.compaction.lag.ms to more than \(needed) (twice snapshots.every\(copies))"
     }
 
     /// Validates the configuration of one of rfmd's own topics. Returns an error message, or nil if the topic is
     /// usable.
     func ownTopicProblem(_ name: String, _ configuration: [String: String]) -> String? {
         func value(_ key: String) -> String { configuration[key] ?? "" }
-        if name == outputs.journal,
+        let holdsCopies = name == outputs.snapshots && optionalOutputs.contains(.snapshots)
+        if name == outputs.journal || holdsCopies,
             value("cleanup.policy") != "delete" || value("retention.ms") != "-1" || value("retention.bytes") != "-1"
         {
             return
-                "the journal '\(name)' must retain all records until rfmd trims it: set cleanup.policy=delete, retention.ms=-1, retention.bytes=-1 "
+                "the \(holdsCopies ? "topic" : "journal") '\(name)' must retain all records until rfmd trims it: set cleanup.policy=delete, retention.ms=-1, retention.bytes=-1 "
                 + "(currently \(value("cleanup.policy")), \(value("retention.ms")), \(value("retention.bytes")))"
         }
         if name == outputs.events,
@@ -370,6 +377,7 @@ extension TopicPreparation {
             ladders: configuration.possibleLadders, optionalOutputs: configuration.optionalOutputs,
             snapshotIntervalMilliseconds: configuration.settings.snapshots.interval, admin: admin)
         retention = ErasureRetention(configuration)
+        if configuration.settings.snapshots.isInKafka { copyIntervalMilliseconds = configuration.copySchedule.interval }
         lostTopicCheck = LostTopicCheck(configuration: configuration)
         local = configuration.settings.ownsAllTopics ? configuration : nil
     }

@@ -60,10 +60,13 @@ final class Decompressor {
 
     deinit { ZSTD_freeDCtx(context) }
 
-    /// Replaces `content` with the decompressed bytes. Returns false unless `compressed` decompresses to exactly
-    /// `length` bytes.
-    func decompress(_ compressed: UnsafeRawBufferPointer, length: Int, into content: ByteBuffer) -> Bool {
-        precondition(length <= Limits.snapshotChunkBytes, "the caller must limit the chunk length")
+    /// Replaces `content` with the decompressed bytes of a chunk that includes its header. Returns false unless it
+    /// decompresses to exactly the length that the header states.
+    func decompress(chunk: UnsafeRawBufferPointer, into content: ByteBuffer) -> Bool {
+        guard let length = SnapshotFormat.lengths(ofChunk: chunk)?.content, length <= Limits.snapshotChunkBytes else {
+            return false
+        }
+        let compressed = UnsafeRawBufferPointer(rebasing: chunk.dropFirst(SnapshotFormat.chunkHeaderBytes))
         content.removeAll()
         // Check before allocating, because a corrupt file may claim any length.
         guard ZSTD_getFrameContentSize(compressed.baseAddress, compressed.count) == UInt64(length) else { return false }

@@ -88,14 +88,20 @@ package final class FileSnapshotStorage: SnapshotStorage {
         return file
     }
 
+    /// Returns nil if the snapshot does not exist.
+    func open(_ identity: SnapshotIdentity) throws(SnapshotFailure) -> SnapshotFile? {
+        guard let file = try open(SnapshotName(identity)) else { return nil }
+        guard file.identity == identity else {
+            throw .damaged(file: file.path, reason: "its journal record differs from the requested one")
+        }
+        return file
+    }
+
     package func load(
         _ identity: SnapshotIdentity, body: (UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void
     ) throws(SnapshotFailure) {
-        let name = SnapshotName(identity)
-        let path = folder.file(name.text)
-        guard let file = try open(name) else { throw .io(file: path, reason: "there is no such snapshot") }
-        guard file.identity == identity else {
-            throw .damaged(file: path, reason: "its journal record differs from the requested one")
+        guard let file = try open(identity) else {
+            throw .io(file: folder.file(SnapshotName(identity).text), reason: "there is no such snapshot")
         }
         try SnapshotLoader(file, folder.executors).run(body)
     }
@@ -173,4 +179,23 @@ package final class FileSnapshotSink: SnapshotSink {
     /// Waits until all requested work is done or the snapshot has failed (see `failure`). A worker never calls this,
     /// because it polls instead of blocking.
     package func waitUntilDone() { writer.waitUntilDone() }
+
+    /// Queues a copy of a chunk, once the writer has room for it.
+    func writeCopy(_ bytes: UnsafeRawBufferPointer) {
+        while pending > Limits.snapshotBufferBytes && failure == nil { usleep(1_000) }
+        let chunk = ByteBuffer(capacity: bytes.count)
+        chunk.append(contentsOf: bytes)
+        write(chunk)
+    }
+
+    /// Completes the file, and returns once it has its final name.
+    func publishAndWait() throws(SnapshotFailure) {
+        finish()
+        waitUntilDone()
+        if failure == nil {
+            publish()
+            waitUntilDone()
+        }
+        if let failure { throw failure }
+    }
 }

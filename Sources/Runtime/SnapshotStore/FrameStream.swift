@@ -61,11 +61,9 @@ package final class FrameReader {
 
     /// Decompresses the frame that `next` has read. The bytes are valid until the next call.
     package func content() throws(TextFailure) -> UnsafeRawBufferPointer {
-        let length = PositionalReader.length(chunk, at: SnapshotFormat.digestBytes + 4)
-        let compressed = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeaderBytes))
-        guard length <= Limits.snapshotChunkBytes,
-            decompressor?.decompress(compressed, length: length, into: decompressed) == true
-        else { throw damaged("a frame cannot be decompressed") }
+        guard decompressor?.decompress(chunk: chunk.bytes, into: decompressed) == true else {
+            throw damaged("a frame cannot be decompressed")
+        }
         return decompressed.bytes
     }
 

@@ -21,16 +21,9 @@ package enum SnapshotArchive {
         }
         let sink = try storage.beginFile(identity)
         while sink.failure == nil, let chunk = next() {
-            while sink.pending > Limits.snapshotBufferBytes && sink.failure == nil { usleep(1_000) }
-            sink.write(chunk)
+            withExtendedLifetime(chunk) { sink.writeCopy(chunk.bytes) }
         }
-        sink.finish()
-        sink.waitUntilDone()
-        if sink.failure == nil {
-            sink.publish()
-            sink.waitUntilDone()
-        }
-        if let failure = sink.failure { throw failure }
+        try sink.publishAndWait()
         let written = "\(folder)/\(SnapshotName(identity).text)"
         if !FileReplacement.rename(written, to: path) {
             let failure = SnapshotFailure.failed("cannot be written", path)

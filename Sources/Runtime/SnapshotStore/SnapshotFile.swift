@@ -6,7 +6,7 @@ import Worker
 final class SnapshotFile {
     let identity: SnapshotIdentity
     private let source: PositionalReader
-    private let footer: SnapshotFooter
+    let footer: SnapshotFooter
     /// The byte range of the chunks.
     private let content: Range<Int>
     private let headerDigest: Digest
@@ -54,6 +54,13 @@ final class SnapshotFile {
     }
 
     var path: String { source.path }
+    var size: Int { source.size }
+
+    func headerBytes() throws(SnapshotFailure) -> ByteBuffer {
+        let buffer = ByteBuffer(capacity: content.lowerBound)
+        try source.read(0, content.lowerBound, into: buffer)
+        return buffer
+    }
 
     /// Verifies the checksums of all chunks without decompressing them.
     func verify() throws(SnapshotFailure) {
@@ -73,26 +80,20 @@ struct ChunkIterator {
     private let footer: SnapshotFooter?
     private let end: Int
     private var offset: Int
-    /// The index of the next chunk.
-    private var index: UInt64 = 0
-    /// The uncompressed size of the chunks read so far.
-    private var contentBytes: UInt64 = 0
-    private var digest: Digest
+    private var chain: ChunkChain
 
     init(_ source: PositionalReader, _ footer: SnapshotFooter?, _ content: Range<Int>, _ headerDigest: Digest) {
         self.source = source
         self.footer = footer
         offset = content.lowerBound
         end = content.upperBound
-        digest = headerDigest
+        chain = ChunkChain(after: headerDigest)
     }
 
     /// Describes a chunk that has been read.
     struct ChunkInfo {
         /// The chunk's offset in the file.
         var offset: Int
-        /// The uncompressed length in bytes, according to the chunk header.
-        var length: Int
     }
 
     /// Reads the next chunk, including its header, into `chunk` and verifies its digest. After the last chunk, it
@@ -100,9 +101,7 @@ struct ChunkIterator {
     mutating func next(into chunk: ByteBuffer) throws(SnapshotFailure) -> ChunkInfo? {
         if offset >= end {
             guard let footer else { return nil }
-            guard footer.chunks == index, footer.contentBytes == contentBytes, footer.digest == digest else {
-                throw source.damaged("the chunks do not match the footer", at: end)
-            }
+            guard chain.matches(footer) else { throw source.damaged("the chunks do not match the footer", at: end) }
             return nil
         }
         let remaining = end - offset
@@ -116,14 +115,8 @@ struct ChunkIterator {
             throw source.damaged("a chunk length is out of range", at: offset)
         }
         try source.read(offset, SnapshotFormat.chunkHeaderBytes + compressedBytes, into: chunk)
-        let expected = Digest(high: PositionalReader.number(chunk, at: 0), low: PositionalReader.number(chunk, at: 8))
-        guard expected == SnapshotFormat.chunkDigest(chunk.bytes, index: index) else {
-            throw source.damaged("a chunk does not match its checksum", at: offset)
-        }
-        let info = ChunkInfo(offset: offset, length: PositionalReader.length(chunk, at: 20))
-        digest = SnapshotFormat.chain(digest, expected)
-        contentBytes += UInt64(info.length)
-        index += 1
+        guard chain.add(chunk.bytes) else { throw source.damaged("a chunk does not match its checksum", at: offset) }
+        let info = ChunkInfo(offset: offset)
         offset += chunk.count
         return info
     }
@@ -132,10 +125,9 @@ struct ChunkIterator {
     func decompress(
         _ chunk: ByteBuffer, _ info: ChunkInfo, with decompressor: Decompressor, into content: ByteBuffer
     ) throws(SnapshotFailure) {
-        let compressed = UnsafeRawBufferPointer(rebasing: chunk.bytes.dropFirst(SnapshotFormat.chunkHeaderBytes))
-        guard info.length <= Limits.snapshotChunkBytes,
-            decompressor.decompress(compressed, length: info.length, into: content)
-        else { throw source.damaged("a chunk cannot be decompressed", at: info.offset) }
+        guard decompressor.decompress(chunk: chunk.bytes, into: content) else {
+            throw source.damaged("a chunk cannot be decompressed", at: info.offset)
+        }
     }
 }
 

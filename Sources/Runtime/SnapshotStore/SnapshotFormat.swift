@@ -103,7 +103,26 @@ enum SnapshotFormat {
         } catch { throw Corruption(reason: "the header is corrupt", offset: error.offset) }
     }
 
+    /// Verifies and decodes a header that is in memory. `name` stands for the file in messages.
+    static func decodeHeader(_ bytes: UnsafeRawBufferPointer, of name: String) throws(SnapshotFailure) -> (
+        identity: SnapshotIdentity, digest: Digest
+    ) {
+        let version: UInt32
+        do throws(Corruption) {
+            guard case .newer(let newer) = try prelude(bytes) else { return try identity(bytes) }
+            version = newer
+        } catch { throw .damaged(file: name, reason: error.reason) }
+        throw .tooNew(file: name, version: version)
+    }
+
     // MARK: Chunks
+
+    /// Returns the lengths that a chunk's header states, or nil if the header is incomplete.
+    static func lengths(ofChunk bytes: UnsafeRawBufferPointer) -> (compressed: Int, content: Int)? {
+        var reader = ByteReader(UnsafeRawBufferPointer(rebasing: bytes.dropFirst(digestBytes)))
+        guard let compressed: UInt32 = try? reader.read(), let content: UInt32 = try? reader.read() else { return nil }
+        return (Int(compressed), Int(content))
+    }
 
     /// Returns the digest of a chunk, which covers all its bytes after the digest field. The chunk's index is part of
     /// the seed, so swapped chunks are detected.
@@ -118,6 +137,32 @@ enum SnapshotFormat {
         ) {
             Digest(of: $0)
         }
+    }
+}
+
+/// The totals of the chunks that have been verified so far.
+struct ChunkChain {
+    private var chunks: UInt64 = 0
+    /// The uncompressed size of those chunks.
+    private var contentBytes: UInt64 = 0
+    private var digest: Digest
+
+    init(after headerDigest: Digest) { digest = headerDigest }
+
+    /// Adds the next chunk, including its header. Returns false if it does not match its checksum.
+    mutating func add(_ chunk: UnsafeRawBufferPointer) -> Bool {
+        var reader = ByteReader(chunk)
+        guard let expected = try? reader.readDigest(), let lengths = SnapshotFormat.lengths(ofChunk: chunk),
+            expected == SnapshotFormat.chunkDigest(chunk, index: chunks)
+        else { return false }
+        digest = SnapshotFormat.chain(digest, expected)
+        contentBytes += UInt64(lengths.content)
+        chunks += 1
+        return true
+    }
+
+    func matches(_ footer: SnapshotFooter) -> Bool {
+        footer.chunks == chunks && footer.contentBytes == contentBytes && footer.digest == digest
     }
 }
 

@@ -34,6 +34,9 @@ package struct WorkerOptions: Sendable {
     /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
     /// intervals plus one second.
     package var fencingTimeoutMilliseconds: Int64 = 7_000
+    /// Whether the worker leaves the group when it ends, so that another instance takes over at once. That needs the
+    /// state in Kafka. Otherwise the shards should wait for this instance, which has their snapshots.
+    package var leavesGroup = false
     /// The bootstrap servers to use when an error message suggests a command.
     package var bootstrap = "BROKER"
 
@@ -85,6 +88,9 @@ package struct WorkerPorts: Sendable {
     package var reader: @Sendable () throws(TransportFailure) -> any LogReader
     package var executors: any ExecutorFactory
     package var storage: any SnapshotStorage
+    /// These two are nil unless the state is kept in Kafka.
+    package var copies: (any SnapshotCopies)?
+    package var copier: (any SnapshotCopier)?
     package var housekeeper: any Housekeeper
     package var clock: TrustedClock
     /// Generates the id of a new genesis, the first journal record of a shard. It never returns the same id twice.

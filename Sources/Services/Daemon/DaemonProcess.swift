@@ -122,6 +122,12 @@ package final class DaemonProcess {
         let gravest = refusals.compactMap(\.loss).max()
         let ordered = refusals.filter { $0.loss != gravest } + refusals.filter { $0.loss == gravest }
         let reasons = ordered.map(\.reason)
+        if let gravest, let advice = repairSearch.adviceOnOtherInstances(for: gravest, wait: keepServiceManagerWaiting)
+        {
+            return fail(
+                reasons.dropLast().map { DaemonRefusal($0) }
+                    + reasons.suffix(1).map { DaemonRefusal("\($0). \(advice)") })
+        }
         let repair = gravest.flatMap { repairSearch.repair(of: $0, reasons: reasons, wait: keepServiceManagerWaiting) }
         if gravest != nil && repair == nil {
             return fail(
@@ -199,8 +205,12 @@ package final class DaemonProcess {
         var preparation = TopicPreparation(configuration, admin)
         preparation.lostTopicCheck?.allowsRebuild = allowsRebuild
         if !allowsRebuild {
-            preparation.checkUpgrade = { [version = configuration.version, outputs = configuration.outputs, logger] in
-                UpgradeCheck.problem(shards: $0, version, outputs, client, storage, WorkerLog(logger: logger))
+            preparation.checkUpgrade = { [configuration, logger] shards in
+                // At the first start with the key, the topic is created only after this check.
+                let copies = configuration.snapshotTopic.flatMap { (try? client.topics()[$0.name]) == nil ? nil : $0 }
+                return UpgradeCheck.problem(
+                    shards: shards, configuration.version, configuration.outputs, client, storage,
+                    copies: copies, WorkerLog(logger: logger))
             }
         }
         preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
@@ -213,6 +223,9 @@ package final class DaemonProcess {
             let changes = OverrideChanges(published.edits, under: configuration)
             if changes.refusal == nil { changes.logReturns(to: logger) }
             return changes.refusal
+        }
+        preparation.readJournal = { [configuration] shards throws(TransportFailure) in
+            try KnownTime(configuration.settings).learnFromJournal(of: shards, configuration, client)
         }
         let lookup = TopicLookup(preparation)
         defer { lookup.stop() }
@@ -281,8 +294,8 @@ package final class DaemonProcess {
                 nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
                 if isAlive { notifier.watchdog() }
                 let workers = service.workers.map(\.status)
-                notifier.status(
-                    StatusLine.text(workers, intake: service.intake?.status, terms: configuration.settings.terms))
+                let line = StatusLine.text(workers, intake: service.intake?.status, terms: configuration.settings.terms)
+                notifier.status(service.shardWatch.finding.text.map { "\($0); \(line)" } ?? line)
                 health.recordLag(of: workers)
                 // A new shop cannot have a fit before it has customers, and an import brings both.
                 let isEmpty = workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }

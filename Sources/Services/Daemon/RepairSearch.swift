@@ -5,6 +5,7 @@ import Folders
 import Model
 import Settings
 import Threads
+import Topics
 import Worker
 
 package struct RepairSearch: Sendable {
@@ -30,6 +31,19 @@ package struct RepairSearch: Sendable {
         let checked = SystemThread.abandonable("repair", wait: wait) { [find] in find(loss, true) }
         if let checked { note.write(reasons, checked, for: situation) }
         return checked ?? unchecked
+    }
+
+    /// Returns what to do instead of a repair, while another instance may hold snapshots that the repair would discard.
+    func adviceOnOtherInstances(for loss: Loss, wait: () -> Bool) -> String? {
+        // These repairs discard nothing.
+        if loss == .committedOffsets || loss == .partitioning || !configuration.settings.hasRemoteTopics { return nil }
+        let unknown = "Whether another instance holds the snapshots is not known"
+        let advice = SystemThread.abandonable("repair", wait: wait) { [configuration] () -> String? in
+            do throws(TransportFailure) { return try OtherInstances(configuration)?.advice } catch {
+                return "\(unknown) (\(error.text)), so start rfmd again"
+            }
+        }
+        return advice ?? "\(unknown), so start rfmd again"
     }
 
     /// A digest of what the operator may change between two starts to get another answer.

@@ -25,6 +25,8 @@ package final class Service: Sendable {
     private let intakeWatch: (any IntakeWatch)?
     private let trimmer: JournalTrimmer
     private let keeper: SnapshotKeeper
+    let copying: SnapshotCopying
+    let shardWatch = ShardWatch()
     /// Nil on Kafka, whose brokers delete old records themselves.
     let sweeper: Sweeper?
     let environment: Environment
@@ -77,15 +79,13 @@ package final class Service: Sendable {
                 logger.log(.warning, .logSweepFailed, "old records cannot be deleted", [("reason", $0)], id: $0)
             }
         }
+        let log = WorkerLog(logger: logger, replacedInput: ReplacedInputNote(configuration.settings))
+        let copying = SnapshotCopying(configuration, environment.client, storage: storage, clock: clock, observer: log)
+        self.copying = copying
         trimmer = JournalTrimmer(
             environment.client, storage: storage,
-            isCurrent: { identity, genesis in
-                identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
-            },
-            inputOffsets: { [topicToTrim = configuration.erasure.map { _ in configuration.outputs.events }] identity in
-                guard let topicToTrim, let offset = identity.offset(in: topicToTrim) else { return [] }
-                return [(TopicPartition(topic: topicToTrim, partition: identity.shard), offset)]
-            },
+            trimmedInput: configuration.erasure == nil ? nil : configuration.outputs.events,
+            copyLimit: { cleanUp, admin throws(TransportFailure) in try copying.limit(of: cleanUp, admin) },
             beforePruning: { [keeper] in try keeper.setAside(shard: $0, before: $1) },
             onFailure: { logger.warning(.journalTrimFailed, "the journal could not be trimmed", [("reason", $0)]) })
         let topics = configuration.version.mappings.map(\.topic)
@@ -93,7 +93,6 @@ package final class Service: Sendable {
         let prefetch = PrefetchLimits(partitions: partitionsPerWorker)
         let client = environment.client
         let messageBytes = environment.messageBytes
-        let log = WorkerLog(logger: logger, replacedInput: ReplacedInputNote(configuration.settings))
         intakeWatch = configuration.sources.isEmpty ? nil : client.watchIntake(environment.outputs, isDormant: false)
         let pulls = PullExchange()
         pollers = Pollers(client, exchange: pulls, clock: clock, logger: logger)
@@ -115,22 +114,23 @@ package final class Service: Sendable {
             options.editing = live.editing
             options.bootstrap = client.address
             options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
-            return Worker(
-                options,
-                WorkerPorts(
-                    source: { () throws(TransportFailure) in
-                        try client.consumer(
-                            name: "\(client.instance)-\(number)",
-                            joining: Subscription(topics, member: (number, settings.workers)),
-                            prefetch: prefetch, intake: intakeWatch, clock: clock)
-                    },
-                    sink: { () throws(TransportFailure) in
-                        try client.transactionalProducer(
-                            name: "\(client.instance)-\(number)", messageBytes: messageBytes)
-                    },
-                    reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
-                    executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
-                    randomID: Digest.random, observer: log, fits: fits))
+            options.leavesGroup = settings.snapshots.isInKafka
+            var ports = WorkerPorts(
+                source: { () throws(TransportFailure) in
+                    try client.consumer(
+                        name: "\(client.instance)-\(number)",
+                        joining: Subscription(topics, member: (number, settings.workers)),
+                        prefetch: prefetch, intake: intakeWatch, clock: clock)
+                },
+                sink: { () throws(TransportFailure) in
+                    try client.transactionalProducer(
+                        name: "\(client.instance)-\(number)", messageBytes: messageBytes)
+                },
+                reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
+                executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
+                randomID: Digest.random, observer: log, fits: fits)
+            (ports.copies, ports.copier) = (configuration.snapshotTopic, copying.copier)
+            return Worker(options, ports)
         }
     }
 
@@ -172,6 +172,7 @@ package final class Service: Sendable {
             allowsRebuild: environment.allowsRebuild)
         (options.identity, options.erasure) = (configuration.identity, configuration.erasure)
         options.rules = configuration.version
+        options.leavesGroup = configuration.settings.snapshots.isInKafka
         options.watch = configuration.watchOptions
         options.usesWallClock = configuration.version.clockMode == .wall
         options.commitMilliseconds = max(Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
@@ -231,6 +232,11 @@ package final class Service: Sendable {
         pollers.apply(configured.withLock { $0.file })
         for worker in workers { worker.start() }
         keeper.start(clock: clock)
+        copying.start()
+        let file = configured.withLock { $0.file }
+        if file.settings.hasRemoteTopics {
+            shardWatch.start(environment, inputs: file.version.mappings.map(\.topic), workers, intake)
+        }
         sweeper?.start(clock: clock)
         updateFitWatcher()
     }
@@ -281,6 +287,8 @@ package final class Service: Sendable {
         watchFits(false)
         intakeWatch?.stop()
         trimmer.stop()
+        copying.stop()
+        shardWatch.stop()
         keeper.stop()
         sweeper?.stop()
     }

@@ -1,5 +1,5 @@
 // Looks after the snapshot folder while the daemon runs, on a thread of its own. It keeps the `TopicCopy` beside the
-// snapshots and the `KnownTime` up to date, and deletes the snapshots that have been aside for long enough.
+// snapshots and the `KnownTime` up to date, and deletes the snapshots that are no longer in use once they expire.
 import Backup
 import Config
 import Disk
@@ -7,6 +7,7 @@ import Feed
 import Folders
 import Glibc
 import Model
+import SnapshotStore
 import Telemetry
 import Threads
 import Worker
@@ -16,8 +17,12 @@ final class SnapshotKeeper: Sendable {
     /// The place for the state that this process found at its start, in case a rebuild or a restore has replaced it.
     private let asideFolder: String
     private let topics: [(BackupTopic, String)]
+    /// Nil unless the state is kept in Kafka, and erasure limits how long a snapshot may stay.
+    private let supersedingCopies: SnapshotTopic?
     private let environment: Service.Environment
     private let logger: Logger
+    /// How often those copies are compared with the files, in ms.
+    private let sweepInterval: Int64
     private let wakeup = Wakeup()
     private let thread = FeedThread()
 
@@ -29,6 +34,8 @@ final class SnapshotKeeper: Sendable {
         (self.environment, self.logger) = (environment, logger)
         folders = SnapshotFolders(configuration.settings)
         asideFolder = folders.nextFolder
+        sweepInterval = configuration.copySchedule.interval
+        supersedingCopies = configuration.erasure == nil ? nil : configuration.snapshotTopic
         let outputs = environment.outputs
         topics = [(.versions, outputs.versions)] + (configuration.erasure == nil ? [] : [(.erased, outputs.erased)])
     }
@@ -60,11 +67,21 @@ final class SnapshotKeeper: Sendable {
         var copy = TopicCopy(group: client.group, clusterID: environment.cluster, shards: environment.partitions)
         var found = folders.topicCopies(in: [folders.path]).first
         var (isSaved, reported) = (true, Set<String>())
+        var (nextSweepAt, sweepProblems) = (Int64.min, [String]())
         while true {
             let isLast = !thread.shouldRun
             clock.known?.follow(clock)
             var problems = folders.deleteExpired(now: clock.now())
             do {
+                if let supersedingCopies, !isLast, clock.elapsed() >= nextSweepAt {
+                    nextSweepAt = clock.elapsed() + sweepInterval
+                    sweepProblems =
+                        (try? reader.use { reader throws(TransportFailure) in
+                            try folders.deleteSuperseded(
+                                by: supersedingCopies, shards: environment.partitions, now: clock.now(), reader)
+                        }) ?? []
+                }
+                problems += sweepProblems
                 for (topic, name) in topics
                 where try reader.use({ reader throws(TransportFailure) in
                     try copy.refresh(topic, named: name, reader)

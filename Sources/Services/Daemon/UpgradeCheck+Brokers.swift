@@ -15,7 +15,7 @@ extension UpgradeCheck {
     /// partition count.
     static func problem(
         shards: Int32, _ version: Version, _ outputs: OutputTopics, _ client: any Brokers,
-        _ storage: FileSnapshotStorage,
+        _ storage: FileSnapshotStorage, copies: SnapshotTopic?,
         _ log: WorkerLog
     ) -> TopicPreparation.Problem? {
         let name = "\(client.instance)-upgrade"
@@ -27,7 +27,7 @@ extension UpgradeCheck {
         let clock = TrustedClock()
         let prefetch = PrefetchLimits(partitions: version.mappings.count)
         let check = UpgradeCheck(
-            group: client.group, topics: outputs, configured: version, storage: storage,
+            group: client.group, topics: outputs, configured: version, storage: storage, copies: copies,
             reader: reader,
             makeSource: { () throws(TransportFailure) in
                 try client.consumer(name: name, prefetch: prefetch, clock: clock)

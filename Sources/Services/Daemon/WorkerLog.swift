@@ -87,6 +87,17 @@ struct WorkerLog: WorkerObserver {
                     workerField, ("shard", String(shard)), ("batch", String(batch)), ("customers", String(customers)),
                     ("ms", String(milliseconds)),
                 ])
+        case .snapshotCopied(let shard, let batch, let bytes, let milliseconds):
+            logger.info(
+                .snapshotCopied, "snapshot copied to Kafka",
+                [
+                    ("shard", String(shard)), ("batch", String(batch)), ("bytes", String(bytes)),
+                    ("ms", String(milliseconds)),
+                ])
+        case .snapshotCopyFailed(let shard, let reason):
+            logger.warning(
+                .snapshotCopyFailed, "snapshot could not be copied to Kafka",
+                [("shard", String(shard)), ("reason", reason)])
         case .hangingTransactions(let partitions):
             logger.warning(
                 .hangingTransaction,

@@ -70,6 +70,8 @@ package enum LogCode: String, Sendable, CaseIterable {
     case snapshotUnusable = "snapshot_unusable"
     case snapshotWriteFailed = "snapshot_write_failed"
     case snapshotWritten = "snapshot_written"
+    case snapshotCopied = "snapshot_copied"
+    case snapshotCopyFailed = "snapshot_copy_failed"
     case snapshotsSetAside = "snapshots_set_aside"
     case snapshotFolderFailed = "snapshot_folder_failed"
     case journalTrimFailed = "journal_trim_failed"

@@ -4,6 +4,7 @@
 import CFiber
 import Codec
 import Model
+import SnapshotStore
 import Worker
 
 /// The result of one run.
@@ -51,6 +52,7 @@ public enum Simulation {
         if mutation == nil { options.profileRules = ProfileAudit.rules(of: seed) }
         mutation?.bias(&options)
         if mutation?.needsUndo ?? RestoreDrill.undoesImport(seed) { RestoreDrill.adaptForUndo(&options) }
+        if mutation?.needsCopies ?? CopyOptions.isEnabled(seed) { CopyOptions.adapt(&options) }
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
         if options.hasIntake { world.trace.record(world.scheduler.now, "the intake reads \(world.sourceOptions)") }
@@ -119,9 +121,10 @@ public enum Simulation {
             // After an idle period, recovery must not need any record from the inputs.
             if faults.keepsSnapshots && scheduler.random.one(in: 2) {
                 let limit = scheduler.now + 240_000
-                // Once the inputs are empty, recovery needs a snapshot of the final state. If no snapshot fell due
-                // during the idle period, the processes must stop gracefully, which writes one.
-                if world.options.snapshotEvery > Run.idleMilliseconds || scheduler.random.one(in: 2) {
+                // Once the inputs are empty, recovery needs a snapshot of the final state. If no snapshot or copy
+                // fell due during the idle period, the processes must stop gracefully, which writes one.
+                let saving = world.options.snapshotEvery + 2 * (world.options.copies?.schedule.interval ?? 0)
+                if saving > Run.idleMilliseconds || scheduler.random.one(in: 2) {
                     faults.stopUntilInputsAreEmpty()
                     if !runScheduler(until: limit, { faults.allAreDead }) {
                         return report("no graceful shutdown after an idle period")
@@ -171,9 +174,8 @@ public enum Simulation {
         /// Waits for the cockpit to reach the last batch of every journal. It does not wait if a snapshot was
         /// destroyed, because the cockpit may then be unable to catch up. Returns false if the run has ended.
         private func waitForCockpit() -> Bool {
-            guard let cockpit, !world.waives(.damagedSnapshot, if: world.disk.wipes + world.disk.flippedBits > 0) else {
-                return true
-            }
+            let isDamaged = world.options.copies == nil && world.disk.wipes + world.disk.flippedBits > 0
+            guard let cockpit, !world.waives(.damagedSnapshot, if: isDamaged) else { return true }
             let startedAt = scheduler.now
             if runScheduler(until: startedAt + 120_000, { cockpit.hasCaughtUp }) { return true }
             report("the cockpit did not catch up within \(scheduler.now - startedAt) ms: \(cockpit.progressSummary)")

@@ -110,7 +110,10 @@ struct DaemonStatus {
                 "customers",
                 "\(number("customers"))\(inShards), \(DaemonStatus.formatBytes(scraped.sum("state_bytes")))",
             ],
-            ["lag", isUnassigned ? "none: this process has no shards" : lag("lag_records", "lag_seconds")],
+            [
+                "lag",
+                groupLag(own: isUnassigned ? "none: this process has no shards" : lag("lag_records", "lag_seconds")),
+            ],
             [
                 "records",
                 "\(number("records_total"))\(rate("records_total", since: previous)): "
@@ -235,6 +238,16 @@ struct DaemonStatus {
     /// Formats a counter broken down by its result label, such as `17 accepted, 3 skipped`.
     private func results(_ name: String, _ results: [String]) -> String {
         results.map { "\(DaemonStatus.number(scraped[name, $0])) \($0)" }.joined(separator: ", ")
+    }
+
+    /// Says which shards `own` covers, unless this process has them all, and adds what waits for the others.
+    private func groupLag(own: String) -> String {
+        guard let all = scraped["group_shards"], let shards = scraped["shards"] else { return own }
+        guard let waiting = scraped["unserved_lag_records"] else { return "not known: nobody serves the intake" }
+        let text = shards > 0 && shards < all ? "\(own), in \(Int(shards)) of \(Int(all)) shards" : own
+        guard let unserved = scraped["unserved_shards"], unserved > 0 else { return text }
+        return "\(DaemonStatus.counted(waiting, "record")) in \(DaemonStatus.counted(unserved, "shard")) that nobody "
+            + "serves; here \(text)"
     }
 
     private func lag(_ records: String, _ seconds: String) -> String {

@@ -8,6 +8,7 @@ import Options
 import Repairs
 import Settings
 import TextIO
+import Topics
 import Worker
 
 extension RepairChoice {
@@ -28,7 +29,9 @@ extension RepairChoice {
             group: kafka.group,
             sessionSeconds: configuration.sessionTimeoutMilliseconds / 1_000 + 1)
         (hasBackupFolder, hasBackup) = (folder.path != nil, folder.newest != nil)
-        hasSnapshots = SnapshotFolders(configuration.settings).current != nil
+        hasSnapshots =
+            SnapshotFolders(configuration.settings).current != nil
+            || (try? configuration.brokers(instance: "repair").hasCopies(in: configuration.snapshotTopic)) == true
         hasErasure = configuration.erasure != nil
         emitsFromFirstStart = configuration.emitFrom == nil
     }

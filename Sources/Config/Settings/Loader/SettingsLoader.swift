@@ -266,6 +266,7 @@ package enum SettingsLoader {
         snapshots.folder = section.nonEmpty("folder") ?? snapshots.folder
         snapshots.interval = section.duration("every", in: 1_000...86_400_000 * 7) ?? snapshots.interval
         snapshots.keep = section.integer("keep", in: 1...100) ?? snapshots.keep
+        snapshots.isInKafka = section.flag("in_kafka") ?? false
         section.finish()
         return snapshots
     }

@@ -49,6 +49,8 @@ extension SettingsLoader {
         place(&settings.deliver.folder, at: "deliver")
         // The log is always within reach, so a spool that remains from Kafka is not used.
         settings.receive.spool = nil
+        // Nor does another machine ever take over.
+        settings.snapshots.isInKafka = false
     }
 }
 

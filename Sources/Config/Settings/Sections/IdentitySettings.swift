@@ -76,14 +76,15 @@ extension SettingsLoader {
     /// An idle partition is snapshotted only 30 times per `within`, so the deadline cannot be met if more than 30
     /// intervals are needed.
     private static func snapshotProblem(within: Int64, _ snapshots: SnapshotSettings) -> String? {
-        let intervals = Int64(snapshots.keep + 4)
+        let intervals = Int64(snapshots.generations + 4)
         if intervals > 30 {
             return "cannot be met, because \(snapshots.keep) snapshots would retain an erased id for too long: "
                 + "lower snapshots.keep to 26 or less"
         }
         if intervals * snapshots.interval <= within { return nil }
         let (needed, allowed) = (intervals * snapshots.interval, within / intervals / 1_000 * 1_000)
-        return "cannot be met, because an erased id may be retained for (snapshots.keep + 4) times snapshots.every: "
+        let factor = snapshots.generations == snapshots.keep ? "(snapshots.keep + 4)" : String(intervals)
+        return "cannot be met, because an erased id may be retained for \(factor) times snapshots.every: "
             + "raise erasure.within to \(Duration.text(needed)), or lower snapshots.every to \(Duration.text(allowed))"
     }
 }

@@ -74,6 +74,12 @@ struct EditDraft {
                 throw .invalidEdit("undo", "a one-off campaign cannot be sent again: create a new campaign")
             }
         }
+        guard file.canCheckDaemonsFile else {
+            throw Problem(
+                409, "this cockpit cannot check edits",
+                "it cannot tell which configuration file the daemon has loaded: make edits in a cockpit that has a "
+                    + "daemon's snapshots.folder")
+        }
         if discardsOverridden {
             edits = file.editsOverriddenInDaemon(in: log).map {
                 Edit(object: $0.object, change: .revert, base: file.base(of: $0.object))

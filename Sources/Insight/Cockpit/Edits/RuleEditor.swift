@@ -26,6 +26,8 @@ package protocol RuleFile: Sendable {
     func consent(for destination: String) -> String?
     func definitions(ofPreset name: String) -> Definitions?
     func base(of object: Edit.Object) -> Digest?
+    /// False if this cockpit may be on another machine than the daemons, and cannot tell which file they have loaded.
+    var canCheckDaemonsFile: Bool { get }
     /// Returns those of the objects that the daemon's file is known to define differently.
     func notLoadedByDaemon(_ objects: [Edit.Object]) -> [Edit.Object]
     /// Returns the edits that the daemon's file overrides. That file differs from this one until the daemon reloads.

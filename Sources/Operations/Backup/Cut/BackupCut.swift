@@ -106,9 +106,11 @@ package final class BackupCut {
             // A temporary failure, such as a lost connection, is no reason to give up a shard.
             guard case .denied = error else { throw error }
             guard options.isLenient else {
-                throw .denied("\(error.text). A backup needs the snapshots of all instances in snapshots.folder")
+                throw .denied(
+                    "\(error.text). A backup needs the snapshots of all instances in snapshots.folder, or snapshots.in_kafka"
+                )
             }
-            guard let rest = shards.salvage(index) else {
+            guard let rest = try shards.salvage(index) else {
                 try copier.omit("\(error.text). It and all later shards are missing")
                 return false
             }

@@ -26,6 +26,8 @@ package struct RecountSteps {
     /// Whether the requests hold the merges that are made again.
     package var keepsMerges = true
     package var deletesProfiles = false
+    /// Whether the state is kept in Kafka. Otherwise a topic with the name of the copies may belong to somebody else.
+    package var hasCopies = false
     /// Whether an interrupted command has left the `RestoreMarker` set.
     package var isMarked = false
 
@@ -39,7 +41,7 @@ package struct RecountSteps {
         if restore != nil { try ports.setRestoreMarker(true) }
         try ports.carryOver()
         if deletesProfiles { try ports.deleteTopics([topics.profiles]) }
-        try ports.deleteTopics(stateTopics)
+        try ports.deleteTopics(stateTopics + (hasCopies ? [topics.snapshots] : []))
         // A restore replaces the snapshots itself, once it has set its marker.
         if restore == nil { try ports.setSnapshotsAside() }
         // This step comes last, because the daemon may resume from the old state if the recount is interrupted.

@@ -221,6 +221,8 @@ package final class Restore {
             try restoreIntake(offsets, importedOwners: owners, writer)
         }
         let shards = try buildShards(offsets, published: options.isRecount ? nil : gatherOutputs(writer), ports)
+        // Only these snapshots hold the restored state, and the daemon may start on another machine.
+        if options.optionalOutputs.contains(.snapshots) { try ports.copy(shards.map(\.snapshot)) }
         try announceErasures(writer)
         try announceMerges(writer)
         try writer.commit()

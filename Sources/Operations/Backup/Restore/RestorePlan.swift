@@ -57,7 +57,7 @@ package struct RestorePlan {
     /// The topics that the restore deletes and creates again. The profiles topic is among them if customers change
     /// their partition, because a consumer could not tell which of a key's two partitions has the newer profile.
     package var recreatedTopics: [String] {
-        options.ownTopics.filter { ["journal", "intake", "relay"].contains($0.key) }.map(\.topic)
+        options.ownTopics.filter { ["journal", "intake", "relay", "snapshots"].contains($0.key) }.map(\.topic)
             + (options.version.writesProfiles && (resizesProfiles || movesCustomers) ? [options.topics.profiles] : [])
     }
     private let options: RestoreOptions

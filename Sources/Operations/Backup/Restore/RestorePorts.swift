@@ -77,6 +77,8 @@ package protocol RestorePorts {
     func deleteRecords(before offsets: [(TopicPartition, Int64)]) throws
     /// Deletes the group's snapshots, and returns the places for the new ones and their parts.
     func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool)
+    /// Copies the new snapshots to Kafka, and returns once the copies are complete.
+    func copy(_ snapshots: [SnapshotIdentity]) throws
     /// Durably adds bytes to those that interrupted runs have kept, and returns them all.
     func keep(_ bytes: [UInt8]) throws -> [UInt8]
 }

@@ -75,10 +75,6 @@ extension SnapshotSet.Snapshot {
     }
 }
 
-extension SnapshotIdentity {
-    package var record: JournalRecord? { journalRecord.withUnsafeBytes { JournalRecord($0) } }
-}
-
 extension JournalRecord {
     /// The wall-clock time of the batch in ms. For a batch without slices, only a lower bound is known.
     package var time: Int64 { max(genesis.createdAt, slices.last?.wallTime ?? .min) }
@@ -91,7 +87,7 @@ extension JournalRecord {
     package var recency: (Int, Int64) { (isDaemonsWork ? 1 : 0, time) }
 
     /// Returns true if this is a later state of the shard than `other`. Batch numbers begin again with each genesis.
-    func follows(state other: JournalRecord) -> Bool {
+    package func follows(state other: JournalRecord) -> Bool {
         genesis.id == other.genesis.id ? batch > other.batch : genesis.createdAt > other.genesis.createdAt
     }
 }

@@ -139,10 +139,14 @@ package struct ConfigurationDraft {
             "", "# The daemon serves its metrics here, and 'rfmd status' needs them.",
             "http: { listen: \"127.0.0.1:\(port)\" }",
         ]
+        lines += [
+            "", "# Copies of the snapshots let any instance take over any shard (docs/operate/failover.md).",
+            "snapshots:", "  in_kafka: true",
+        ]
         if let state {
             lines += [
-                "", "# These paths suit an ordinary user. Remove these sections if rfmd runs as a systemd service.",
-                "snapshots:", "  folder: \(YAMLText.quoted(state.snapshots))",
+                "  # This path and the sections below suit an ordinary user. Remove them if rfmd runs as a systemd service.",
+                "  folder: \(YAMLText.quoted(state.snapshots))",
                 "cockpit:", "  folder: \(YAMLText.quoted(state.cockpit))", "  socket: \(YAMLText.quoted(state.socket))",
                 "deliver:", "  folder: \(YAMLText.quoted(state.deliver))",
             ]

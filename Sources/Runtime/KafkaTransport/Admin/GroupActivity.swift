@@ -1,11 +1,30 @@
-// Asks the brokers whether a consumer group has members, which shows whether any daemon of the group is running.
+// Asks the brokers about a consumer group's members and commits, which show what daemons of the group are running, or
+// have run.
 import CRDKafka
 import Worker
 
 extension ClientOptions {
     private static let timeout: Int32 = 15_000
 
-    package func groupHasMembers() throws(TransportFailure) -> Bool {
+    package func groupHasMembers() throws(TransportFailure) -> Bool { try !memberClientIDs().isEmpty }
+
+    package func instances(reading inputs: [TopicPartition]) throws(TransportFailure) -> GroupInstances {
+        var instances = GroupInstances()
+        // A worker's client id is `rfmd-INSTANCE-NUMBER`.
+        instances.members = try memberClientIDs().map {
+            $0.split(separator: "-", omittingEmptySubsequences: false).dropFirst().dropLast().joined(separator: "-")
+        }
+        if inputs.isEmpty { return instances }
+        // This client does not wait for the open transaction of an instance that has died.
+        let client = try Client.forHighWatermarks(self, clientID: "rfmd-\(instance)-admin")
+        let list = PartitionList(inputs)
+        let error = rd_kafka_committed(client.pointer, list.pointer, Self.timeout)
+        if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "committed offsets") }
+        for (partition, name) in list.metadata { instances.lastCommitters[partition.partition] = name }
+        return instances
+    }
+
+    private func memberClientIDs() throws(TransportFailure) -> [String] {
         let description = "describe group \(group)"
         let client = try Client(self, .admin, clientID: "rfmd-\(instance)-admin")
         defer { client.destroy() }
@@ -27,9 +46,12 @@ extension ClientOptions {
             throw .retriable("\(description): no result")
         }
         guard let error = rd_kafka_ConsumerGroupDescription_error(groups[0]) else {
-            return rd_kafka_ConsumerGroupDescription_member_count(groups[0]) > 0
+            return (0..<rd_kafka_ConsumerGroupDescription_member_count(groups[0])).map {
+                let member = rd_kafka_ConsumerGroupDescription_member(groups[0], $0)
+                return rd_kafka_MemberDescription_client_id(member).map { String(cString: $0) } ?? ""
+            }
         }
-        if rd_kafka_error_code(error) == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND { return false }
+        if rd_kafka_error_code(error) == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND { return [] }
         throw TransportFailure(rd_kafka_error_code(error), description)
     }
 }

@@ -192,9 +192,11 @@ final class Client {
     }
 
     /// Returns the group's committed offsets. Partitions without a committed offset are omitted.
-    func committed(_ partitions: [TopicPartition]) throws(TransportFailure) -> [TopicPartition: Int64] {
+    func committed(_ partitions: [TopicPartition], timeout: Int32 = 5_000) throws(TransportFailure) -> [TopicPartition:
+        Int64]
+    {
         let list = PartitionList(partitions)
-        let error = rd_kafka_committed(pointer, list.pointer, 5_000)
+        let error = rd_kafka_committed(pointer, list.pointer, timeout)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "committed offsets") }
         var offsets: [TopicPartition: Int64] = [:]
         for (partition, offset, error) in PartitionList.elements(list.pointer) {

@@ -1,5 +1,6 @@
 // Owns an `rd_kafka_topic_partition_list_t`, a list of partitions with their offsets.
 import CRDKafka
+import Glibc
 import Worker
 
 final class PartitionList {
@@ -14,6 +15,24 @@ final class PartitionList {
         pointer = rd_kafka_topic_partition_list_new(Int32(offsets.count))
         for (partition, offset) in offsets {
             rd_kafka_topic_partition_list_add(pointer, partition.topic, partition.partition).pointee.offset = offset
+        }
+    }
+
+    /// Attaches a text that the brokers store with each committed offset.
+    func setMetadata(_ text: String) {
+        for index in 0..<Int(pointer.pointee.cnt) {
+            // The list frees it.
+            pointer.pointee.elems[index].metadata = UnsafeMutableRawPointer(strdup(text))
+            pointer.pointee.elems[index].metadata_size = text.utf8.count
+        }
+    }
+
+    /// The texts that are stored with the offsets, where there are any.
+    var metadata: [(partition: TopicPartition, text: String)] {
+        zip(PartitionList.elements(pointer), 0...).compactMap { element, index in
+            let stored = pointer.pointee.elems[index]
+            let bytes = UnsafeRawBufferPointer(start: stored.metadata, count: stored.metadata_size)
+            return bytes.isEmpty ? nil : (element.partition, String(decoding: bytes, as: UTF8.self))
         }
     }
 

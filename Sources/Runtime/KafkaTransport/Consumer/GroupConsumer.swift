@@ -28,6 +28,8 @@ package final class GroupConsumer: RecordSource {
     private var events: [GroupEvent] = []
     private var queues: [TopicPartition: Queue] = [:]
     private var isClosed = false
+    private let subscribedTopic: String
+    private static let leaveTimeoutMilliseconds: Int64 = 5_000
     /// The prober's success count when all brokers went down, or nil while they are reachable. Once the count rises,
     /// the brokers are back. Receiving a record is no proof, because the record may have been prefetched.
     private var successCountWhenDown: Int?
@@ -55,6 +57,7 @@ package final class GroupConsumer: RecordSource {
         client = try Client(
             options, .consumer(prefetch), clientID: "rfmd-\(name)",
             extra: topics.map { [("group.instance.id", GroupConsumer.groupInstanceID(name, $0))] } ?? [])
+        subscribedTopic = topics?.first ?? ""
         freeQueue = client.callbacks.freeQueue
         wakeup = Wakeup()
         groupQueue = rd_kafka_queue_get_consumer(client.pointer)
@@ -171,6 +174,29 @@ package final class GroupConsumer: RecordSource {
         queues = [:]
         rd_kafka_assign(client.pointer, nil)
         freeQueue.freeAll()
+    }
+
+    /// librdkafka keeps a static member in the group when it closes, but not when it unsubscribes.
+    package func leave() {
+        guard rd_kafka_unsubscribe(client.pointer) == RD_KAFKA_RESP_ERR_NO_ERROR else { return }
+        unassign()
+        let deadline = TrustedClock.monotonic() + GroupConsumer.leaveTimeoutMilliseconds
+        // The library sends the request, and forgets the member's id, once the revocation has been acknowledged.
+        while hasMemberID && TrustedClock.monotonic() < deadline {
+            switch poll(timeout: 20) {
+            case .assigned?, .revoked?: unassign()
+            case .failed?: return
+            case .connection?, nil: break
+            }
+        }
+        // Destroying the client would drop a request that is still queued. The coordinator answers this one after it.
+        _ = try? client.committed([TopicPartition(topic: subscribedTopic, partition: 0)], timeout: 1_000)
+    }
+
+    private var hasMemberID: Bool {
+        guard let id = rd_kafka_memberid(client.pointer) else { return false }
+        defer { rd_kafka_mem_free(client.pointer, id) }
+        return id.pointee != 0
     }
 
     package func close() {

@@ -12,6 +12,8 @@ package final class TransactionalProducer: TransactionSink {
     private var needsClient = false
     private let makeClient: (ProducerSizeLimits) throws(TransportFailure) -> Client
     private var sizeLimits: ProducerSizeLimits
+    /// Stored with the offsets, so that another instance can say where a shard's snapshots are.
+    private let instance: String
     private let adviceByErrorCode: [Int32: String]
     private var isCancelled: () -> Bool = { false }
     private var transaction: OpenTransaction?
@@ -53,6 +55,7 @@ package final class TransactionalProducer: TransactionSink {
                     ),
                 ])
         }
+        instance = options.instance
         sizeLimits = ProducerSizeLimits(messageBytes: messageBytes, batchBytes: options.batchBytes)
         client = try makeClient(sizeLimits)
         installDeliveryCallback()
@@ -249,6 +252,7 @@ package final class TransactionalProducer: TransactionSink {
     private func sendOffsets(_ inputs: InputOffsets) throws(TransportFailure) {
         if inputs.offsets.isEmpty { return }
         let list = PartitionList(inputs.offsets)
+        list.setMetadata(instance)
         guard let membership = inputs.membership as? ConsumerMembership else {
             throw .fatal("cannot send offsets without Kafka consumer group metadata")
         }

@@ -62,9 +62,10 @@ final class FollowedShard {
     func load() throws(FollowError) -> RecoveryPoint {
         // List the snapshots before reading the journal. The daemon keeps running, so a later listing could include a
         // snapshot that is newer than the last journal record we read.
-        let listing = context.storage.list(group: context.group, shard: index)
+        let listing: SnapshotListing
         let history: JournalHistory
         do throws(WorkerFailure) {
+            listing = try context.listSnapshots(of: index)
             history = try JournalHistory.read(
                 journal, of: context.group, context.reader, progress: context.progress)
         } catch { throw FollowedShard.followError(error) }
@@ -74,7 +75,9 @@ final class FollowedShard {
         }
         var restore = ShardRestore(context, shard: index, history, listing)
         if let mismatch, last.genesis.id == mismatch.genesis,
-            !restore.snapshots.contains(where: { $0.batch >= mismatch.batch && history.index(of: $0) != nil })
+            !listing.usable.map(\.identity).contains(where: {
+                $0.batch >= mismatch.batch && history.index(of: $0) != nil
+            })
         {
             throw FollowedShard.waitingForSnapshot(mismatch.batch)
         }

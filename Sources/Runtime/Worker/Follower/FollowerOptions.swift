@@ -26,6 +26,8 @@ package struct FollowerPorts: Sendable {
     package var executors: any ExecutorFactory
     /// The daemon's snapshots, which the follower only reads. Mismatch reports are written to a different folder.
     package var storage: any SnapshotStorage
+    /// Nil unless the state is kept in Kafka.
+    package var copies: (any SnapshotCopies)?
     package var clock: TrustedClock
     package var observe: @Sendable (FollowerEvent) -> Void
 

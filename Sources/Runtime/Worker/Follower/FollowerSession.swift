@@ -35,7 +35,7 @@ final class FollowerSession {
             pause: { [unowned self] () throws(TransportFailure) in
                 source.wait(timeout: 100)
                 try serveWhileBusy()
-            }, feedWatchdog: { [unowned self] in serveQueriesAndStatus() })
+            }, feedWatchdog: { [unowned self] in serveQueriesAndStatus() }, copies: ports.copies)
         shards = options.shards.map { FollowedShard($0, context) }
         previouslyVerified = follower.status.verifiedBatches
     }

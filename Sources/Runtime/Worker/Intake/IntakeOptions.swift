@@ -28,6 +28,8 @@ package struct IntakeOptions: Sendable {
     /// The shards' rules, which declare the consents.
     package var rules: Version?
     package var watch = SourceWatch.Options()
+    /// Whether the intake leaves its group when it ends, like `WorkerOptions.leavesGroup`.
+    package var leavesGroup = false
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds
 

@@ -48,7 +48,10 @@ package final class IntakeStage: Sendable {
             throw .transport(error)
         }
         defer { session.close() }
-        try session.run()
+        var failure: WorkerFailure?
+        do { try session.run() } catch { failure = error }
+        session.leaveIfEnding(after: failure)
+        if let failure { throw failure }
     }
 }
 
@@ -119,6 +122,12 @@ private final class IntakeSession {
     private func endAssignment() {
         activeAssignment?.close()
         activeAssignment = nil
+    }
+
+    func leaveIfEnding(after failure: WorkerFailure?) {
+        guard options.leavesGroup else { return }
+        endAssignment()
+        member.leaveIfEnding(after: failure)
     }
 
     func close() {

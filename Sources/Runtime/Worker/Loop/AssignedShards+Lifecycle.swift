@@ -8,6 +8,11 @@ extension AssignedShards {
     /// Commits each new shard's first journal record, the genesis, and starts fetching at the recovered offsets.
     func start(_ recovered: [RecoveredShard]) throws(WorkerFailure) {
         try commitGeneses(zip(recovered, shards).filter { $0.0.point == .newGenesis }.map(\.1))
+        // A snapshot from before this start may have no copy yet, and a quiet shard writes no other.
+        for (result, active) in zip(recovered, shards) {
+            guard case .snapshot = result.point else { continue }
+            offerForCopying(active.shard.snapshotIdentity(group: options.group), of: active)
+        }
         var offsets: [TopicPartition: Int64] = [:]
         for active in shards {
             let shardOffsets = active.shard.fetchOffsets(Set(session.topics), session.versions)
@@ -35,18 +40,24 @@ extension AssignedShards {
             uniqueKeysWithValues: shards.map(\.shard).filter { !$0.isReplaying }.map { ($0.index, $0) })
     }
 
+    private var hasBrokers: Bool { session.control.statusStore.status.connectionProblem == nil }
+
     /// Shuts down gracefully. Commits all applied work and writes a final snapshot of every shard that has changed
-    /// since its last one.
+    /// since its last one. If the state is kept in Kafka, it also waits for their copies.
     func shutDown() throws(WorkerFailure) {
         // Commit offsets past any trailing transaction markers, because retention may delete the markers while rfmd is
         // stopped. Skip this if the brokers are unreachable: a batch that cannot be committed would prevent the final
         // snapshots.
-        let hasBrokers = session.control.statusStore.status.connectionProblem == nil
         for active in shards where hasBrokers && !active.shard.isReplaying && active.shard.hasTrailingMarkers {
             let slice = active.shard.emptySlice(wallTime: ports.clock.now())
             active.shard.apply(slice, headers: source.headers, release: source.release)
         }
         try drain()
+        writeLastSnapshots()
+    }
+
+    /// All applied work must be committed.
+    func writeLastSnapshots() {
         let until = ports.clock.elapsed() + Limits.lastSnapshotMilliseconds
         for active in shards
         where !active.shard.isReplaying && active.shard.lastSnapshotBatch != active.shard.sealed.batch {
@@ -61,6 +72,7 @@ extension AssignedShards {
             for active in shards { continueSnapshot(active) }
             source.wait(timeout: 5)
         }
+        if hasBrokers { writeLastCopies() }
     }
 
     /// Abandons the snapshots in progress and releases the records that were fetched but not applied.

@@ -1,5 +1,7 @@
 // Writes snapshots of a worker's shards in small steps, so that record processing can continue in between. A shard is
 // the customer state of one partition.
+import Model
+import Threads
 
 extension AssignedShards {
     var isWritingSnapshots: Bool { shards.contains { $0.snapshot != nil } }
@@ -18,12 +20,29 @@ extension AssignedShards {
         session.observe(.snapshotFailed(shard: active.shard.index, reason: failure.text))
     }
 
+    func offerForCopying(_ snapshot: SnapshotIdentity, of active: ActiveShard) {
+        ports.copier?.offer(snapshot, journalStart: active.journalOffsets.keys.min() ?? 0)
+    }
+
+    /// Has the newest snapshot of every shard copied to Kafka, so that the next owner has nothing to replay. A failure
+    /// loses nothing, because the earlier copies and the journal remain.
+    func writeLastCopies() {
+        guard let copier = ports.copier else { return }
+        for active in shards { copier.hurry(shard: active.shard.index) }
+        let until = ports.clock.elapsed() + Limits.lastSnapshotMilliseconds
+        while shards.contains(where: { copier.isHurrying(shard: $0.shard.index) }) && ports.clock.elapsed() < until {
+            session.control.statusStore.feedWatchdog()
+            source.wait(timeout: 5)
+        }
+    }
+
     func continueSnapshot(_ active: ActiveShard) {
         guard let snapshot = active.snapshot else { return }
         switch snapshot.step(active.shard.engine, isCommitted: active.committedBatch >= snapshot.batch) {
         case .writing: return
         case .published(let written):
             active.noteSnapshot(snapshot.batch, written)
+            offerForCopying(snapshot.identity, of: active)
             session.observe(
                 .snapshotWritten(
                     shard: active.shard.index, batch: snapshot.batch, customers: snapshot.customers,

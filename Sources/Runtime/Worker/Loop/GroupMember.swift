@@ -78,6 +78,13 @@ final class GroupMember {
         try pollWhileBusy()
     }
 
+    /// Leaves the group if no further session will follow this one, which has ended with `failure`.
+    func leaveIfEnding(after failure: WorkerFailure?) {
+        if case .transport? = failure, !control.stopRequested { return }
+        control.statusStore.feedWatchdog()
+        if !isReplaced && control.statusStore.status.connectionProblem == nil { source.leave() }
+    }
+
     private func noteFencing(_ failure: TransportFailure) -> TransportFailure {
         if case .fenced = failure { isReplaced = true }
         return failure

@@ -6,49 +6,40 @@ import Synchronization
 import Threads
 
 package final class JournalTrimmer: Housekeeper {
-    private struct Request {
-        var group: String
-        var shard: Int32
-        var genesis: Digest
-        var keep: Int
-        var journal: TopicPartition
-        var offsets: [UInt64: Int64]
-    }
-
     private struct State {
         /// The latest request for each shard.
-        var requests: [Int32: Request] = [:]
+        var requests: [Int32: CleanUp] = [:]
         var isStopping = false
     }
 
     private let brokers: any Brokers
     private let storage: any SnapshotStorage
-    private let isCurrent: @Sendable (SnapshotIdentity, Digest) -> Bool
-    private let inputOffsets: @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)]
+    private let trimmedInput: String?
+    private let copyLimit: @Sendable (CleanUp, any TopicAdmin) throws(TransportFailure) -> CleanUp.CopyLimit
     private let beforePruning: @Sendable (Int32, Digest) throws -> Void
     private let onFailure: @Sendable (String) -> Void
     private let state = Mutex(State())
     private let wakeup = Wakeup()
 
-    /// `isCurrent` returns whether a snapshot belongs to the genesis with the given id. A genesis is the first journal
-    /// record of a shard's state, and each rebuild starts a new one.
+    /// `trimmedInput` is the input topic that is trimmed along with the journal, if there is one.
     ///
-    /// `inputOffsets` returns a snapshot's offsets in the input partitions that are trimmed along with the journal.
+    /// `copyLimit` returns how far the shard's copies allow trimming.
     ///
     /// `beforePruning` receives the shard and its genesis. If it throws, nothing is deleted.
     ///
     /// `onFailure` is called when the journal cannot be trimmed. The trim is retried after the next snapshot.
     package init(
-        _ brokers: any Brokers, storage: any SnapshotStorage,
-        isCurrent: @escaping @Sendable (SnapshotIdentity, Digest) -> Bool,
-        inputOffsets: @escaping @Sendable (SnapshotIdentity) -> [(TopicPartition, Int64)] = { _ in [] },
+        _ brokers: any Brokers, storage: any SnapshotStorage, trimmedInput: String? = nil,
+        copyLimit: @escaping @Sendable (CleanUp, any TopicAdmin) throws(TransportFailure) -> CleanUp.CopyLimit = {
+            _, _ in .none
+        },
         beforePruning: @escaping @Sendable (Int32, Digest) throws -> Void = { _, _ in },
         onFailure: @escaping @Sendable (String) -> Void
     ) {
         self.brokers = brokers
         self.storage = storage
-        self.isCurrent = isCurrent
-        self.inputOffsets = inputOffsets
+        self.trimmedInput = trimmedInput
+        self.copyLimit = copyLimit
         self.beforePruning = beforePruning
         self.onFailure = onFailure
         SystemThread.detached("trimmer") { [self] in run() }
@@ -57,7 +48,7 @@ package final class JournalTrimmer: Housekeeper {
     package func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
     ) {
-        let request = Request(
+        let request = CleanUp(
             group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
         state.withLock { $0.requests[shard] = request }
         wakeup.signal()
@@ -89,14 +80,11 @@ package final class JournalTrimmer: Housekeeper {
         }
     }
 
-    private func pruneAndTrim(_ request: Request, _ admin: any TopicAdmin) throws(TransportFailure) {
+    private func pruneAndTrim(_ request: CleanUp, _ admin: any TopicAdmin) throws(TransportFailure) {
         do { try beforePruning(request.shard, request.genesis) } catch { throw .fatal(failureText(error)) }
-        let oldest = storage.prune(group: request.group, shard: request.shard, keep: request.keep) {
-            isCurrent($0, request.genesis)
+        let deletions = try request.prune(storage, trimmedInput: trimmedInput) { () throws(TransportFailure) in
+            try copyLimit(request, admin)
         }
-        guard let oldest, let offset = request.offsets[oldest] else { return }
-        let kept = storage.list(group: request.group, shard: request.shard).usable
-        let inputs = kept.first { $0.batch == oldest && isCurrent($0, request.genesis) }.map(inputOffsets) ?? []
-        try admin.deleteRecords(before: [(request.journal, offset)] + inputs)
+        if !deletions.isEmpty { try admin.deleteRecords(before: deletions) }
     }
 }

@@ -11,6 +11,9 @@ final class WorkerSession {
         didSet { publishPhase() }
     }
     private var reporter = WorkerReporter()
+    /// With the state in Kafka, the shards of the previous assignment until the next one runs. Each instance that stops
+    /// causes a rebalance, so the others are often stopped in the middle of one, and must still save their state.
+    private var revokedShards: AssignedShards?
 
     init(_ options: WorkerOptions, _ ports: WorkerPorts, _ control: WorkerControl) throws(TransportFailure) {
         context = try SessionContext(options, ports, control)
@@ -33,10 +36,12 @@ final class WorkerSession {
         if case .transport(.fenced(let text))? = failure {
             failure = .transport(context.diagnosis(ofFencing: text))
         }
+        if context.control.stopRequested { revokedShards.take()?.writeLastSnapshots() }
         let shards = stage.shards
         let hadUncommittedWork = context.committer.hasBatchInFlight || shards?.hasPendingWork == true
         shards?.releaseResources()
         stage = .ended
+        if context.options.leavesGroup { context.member.leaveIfEnding(after: failure) }
         context.close()
         return (failure, hadUncommittedWork)
     }
@@ -111,6 +116,7 @@ final class WorkerSession {
             context.observe(.revoked(lost: lost))
             if lost { throw .transport(.abort("the group rebalanced without this member")) }
             stage = .joining(retained: try shards.revoke())
+            if context.ports.copier != nil { revokedShards = shards }
         case .assigned(_, let retained): stage = .joining(retained: retained)
         // No partitions are held, but the client still expects the revocation to be acknowledged.
         case .joining, .recovering, .stopping, .ended: break
@@ -138,7 +144,7 @@ final class WorkerSession {
         try shards.start(recovered)
         if !recovered.isEmpty { context.control.hasRecovered = true }
         context.observe(.assigned(shards: assignment.shards))
-        stage = .running(shards)
+        (stage, revokedShards) = (.running(shards), nil)
     }
 
     /// Refuses to continue if partitions were added to an input. Keys would then map to different partitions, which

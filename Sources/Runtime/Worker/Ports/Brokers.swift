@@ -41,6 +41,17 @@ package protocol Brokers: Sendable {
     func partitionCounter(of topics: [String]) -> @Sendable () throws(TransportFailure) -> [String: Int32]
     /// On Kafka, a stopped daemon remains a member until its session times out.
     func groupHasMembers() throws(TransportFailure) -> Bool
+    /// Returns the instances that are in the group, or have committed its offsets in these input partitions.
+    func instances(reading inputs: [TopicPartition]) throws(TransportFailure) -> GroupInstances
+}
+
+/// What the brokers know about the names of a group's instances.
+package struct GroupInstances: Sendable {
+    package var members: [String] = []
+    /// The instance that has committed each shard's latest batch. Releases up to 0.6.0 did not record that.
+    package var lastCommitters: [Int32: String] = [:]
+
+    package init() {}
 }
 
 /// The topics whose partitions a group divides among its members.
@@ -82,6 +93,11 @@ package protocol ConfirmingSink: AnyObject {
 }
 
 extension Brokers {
+    /// Returns none, for topics that only one instance can use.
+    package func instances(reading inputs: [TopicPartition]) throws(TransportFailure) -> GroupInstances {
+        GroupInstances()
+    }
+
     package func admin() throws(TransportFailure) -> any TopicAdmin { try admin(onNoBroker: nil) }
 
     package func reader(_ role: String? = nil) throws(TransportFailure) -> any TopicReader {

@@ -32,6 +32,8 @@ package struct OutputTopics: Sendable {
     package var erased = "rfm.erased"
     /// The compacted topic that holds the current state of each customer.
     package var profiles = "rfm.profiles"
+    /// The topic that holds copies of the shards' snapshots.
+    package var snapshots = "rfm.snapshots"
     package var deadLetters: String
     package var journal: String
     package var versions: String
@@ -90,6 +92,7 @@ package struct OutputTopics: Sendable {
             + (optional.contains(.identity) ? [("relay", relay)] : [])
             + (optional.contains(.erasure) ? [("erased", erased)] : [])
             + (optional.contains(.profiles) ? [("profiles", profiles)] : [])
+            + (optional.contains(.snapshots) ? [("snapshots", snapshots)] : [])
     }
 
     /// Returns every partition that a batch from these shards may write to, given these ladders.
@@ -115,7 +118,9 @@ package struct OptionalOutputs: OptionSet, Sendable {
     package static let identity = OptionalOutputs(rawValue: 8)
     package static let erasure = OptionalOutputs(rawValue: 16)
     package static let profiles = OptionalOutputs(rawValue: 32)
-    package static let all: OptionalOutputs = [.tags, .actions, .trials, .identity, .erasure, .profiles]
+    /// Unlike the others, this one is no part of the rules.
+    package static let snapshots = OptionalOutputs(rawValue: 64)
+    package static let all: OptionalOutputs = [.tags, .actions, .trials, .identity, .erasure, .profiles, .snapshots]
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 

@@ -190,6 +190,9 @@ package protocol RecordSource: AnyObject {
     /// Gives up all partitions, in response to `.revoked` or during shutdown. Records that `take` returned must still
     /// be released.
     func unassign()
+    /// Gives up all partitions and leaves the group, so that it rebalances without waiting for the session timeout.
+    /// Gives up after a few seconds. Only `close` may follow.
+    func leave()
     /// Destroys the client. A static member does not leave the group: it either rejoins or its group session times out.
     /// Idempotent.
     func close()
@@ -387,4 +390,7 @@ extension RecordSource {
     package func idle(timeout: Int32) { wait(timeout: timeout) }
 
     package func isBeingWritten(_ partition: TopicPartition) -> Bool { false }
+
+    /// Does nothing, for a source whose group has no other members.
+    package func leave() {}
 }

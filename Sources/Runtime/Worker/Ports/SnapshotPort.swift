@@ -27,13 +27,13 @@ package struct SnapshotIdentity: Equatable, Sendable {
         self.journalRecord = journalRecord
     }
 
+    package var record: JournalRecord? { journalRecord.withUnsafeBytes { JournalRecord($0) } }
+
     /// When the snapshot's genesis was created, in ms.
-    package var genesisTime: Int64? { journalRecord.withUnsafeBytes { JournalRecord($0) }?.genesis.createdAt }
+    package var genesisTime: Int64? { record?.genesis.createdAt }
 
     /// Returns the offset at which an input resumes when recovering from this snapshot.
-    package func offset(in topic: String) -> Int64? {
-        journalRecord.withUnsafeBytes { JournalRecord($0) }?.offsets[topic]
-    }
+    package func offset(in topic: String) -> Int64? { record?.offsets[topic] }
 }
 
 package enum SnapshotFailure: Error, Equatable, Sendable {

@@ -40,7 +40,8 @@ struct AssignmentRecovery {
                 try member.pollWhileBusy()
                 reader.serveCallbacks()
                 member.source.wait(timeout: 100)
-            }, feedWatchdog: { session.control.statusStore.feedWatchdog() }, replaysOlderEngines: true)
+            }, feedWatchdog: { session.control.statusStore.feedWatchdog() }, replaysOlderEngines: true,
+            copies: session.ports.copies)
     }
 
     /// Recovers every assigned shard. `retained` holds the shards that are still in memory from the previous
@@ -81,9 +82,10 @@ struct AssignmentRecovery {
             let result: RecoveredShard
             do throws(WorkerFailure) {
                 let recoveryInputs = ShardRecoveryInputs(
-                    index: index, committed: committed, journal: journal, retained: retained[index])
+                    index: index, committed: committed, journal: journal, retained: retained[index],
+                    listing: try context.listSnapshots(of: index))
                 var recovery = ShardRecovery(context, options, recoveryInputs, randomID: session.ports.randomID)
-                recovery.ledger = ledger
+                (recovery.ledger, recovery.copier) = (ledger, session.ports.copier)
                 result = try recovery.recover()
             } catch {
                 if case .refused = error { try checkUnchanged(index, journal, committed) }

@@ -14,7 +14,8 @@ package struct CommittedShards {
 
     /// The ranges of `reader` must end at the high watermark. `makeSource` creates a consumer without a group.
     package init(
-        group: String, topics: OutputTopics, storage: any SnapshotStorage, reader: any LogReader,
+        group: String, topics: OutputTopics, storage: any SnapshotStorage, copies: (any SnapshotCopies)? = nil,
+        reader: any LogReader,
         makeSource: @escaping () throws(TransportFailure) -> any RecordSource, executors: any ExecutorFactory,
         clock: TrustedClock, progress: @escaping () -> Void
     ) {
@@ -32,19 +33,19 @@ package struct CommittedShards {
                 failingSince = since
                 if clock.elapsed() - since > 30_000 { throw .retriable("an input cannot be read") }
                 clock.sleep(100)
-            }, feedWatchdog: progress, replaysOlderEngines: true)
+            }, feedWatchdog: progress, replaysOlderEngines: true, copies: copies)
     }
 
     /// Throws `.denied` if the shard is lost, and `.abort` if the running daemon keeps deleting what is being read.
     package func load(_ index: Int32, attempts: Int = 3) throws(TransportFailure) -> State {
         // List the snapshots first, so that the journal has all of their batches.
-        let listing = context.storage.list(group: context.group, shard: index)
+        let listing = try list(index)
         do {
             var restore = ShardRestore(context, shard: index, try context.readJournal(of: index), listing)
             return try replay(&restore)
         } catch {
             let failure = CommittedShards.failure(error)
-            if context.storage.list(group: context.group, shard: index).usable != listing.usable {
+            if try list(index).usable != listing.usable {
                 guard attempts > 1 else { throw .abort(failure.text) }
                 return try load(index, attempts: attempts - 1)
             }
@@ -54,9 +55,10 @@ package struct CommittedShards {
     }
 
     /// Returns what is left of a lost shard: its newest readable snapshot, or else no customers.
-    package func salvage(_ index: Int32) -> State? {
-        for snapshot in context.storage.list(group: context.group, shard: index).usable {
-            var restore = ShardRestore(context, shard: index, JournalHistory(only: snapshot), ([snapshot], []))
+    package func salvage(_ index: Int32) throws(TransportFailure) -> State? {
+        for snapshot in try list(index).usable {
+            let journal = JournalHistory(only: snapshot.identity)
+            var restore = ShardRestore(context, shard: index, journal, SnapshotListing(usable: [snapshot]))
             if let state = try? replay(&restore) { return state }
         }
         guard let last = try? context.readJournal(of: index).last,
@@ -64,6 +66,10 @@ package struct CommittedShards {
         else { return nil }
         let engine = last.record.genesis.makeEngine(rules: version.rules, limits: version.version.limits)
         return (engine, last.bytes, version.bytes, nil)
+    }
+
+    private func list(_ index: Int32) throws(TransportFailure) -> SnapshotListing {
+        do { return try context.listSnapshots(of: index) } catch { throw CommittedShards.failure(error) }
     }
 
     private func replay(_ restore: inout ShardRestore) throws -> State {

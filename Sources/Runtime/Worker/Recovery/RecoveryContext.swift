@@ -38,6 +38,8 @@ struct RecoveryContext {
     /// Whether to replay batches written by an older revision of the rules engine. A follower never does, because
     /// matching results would not prove that its state matches the daemon's.
     var replaysOlderEngines = false
+    /// Nil unless the state is kept in Kafka.
+    var copies: (any SnapshotCopies)?
 
     /// How long recovery retries before treating a missing topic or a truncated log as permanent, in ms. A log looks
     /// truncated if its end offset is below the offset already read.

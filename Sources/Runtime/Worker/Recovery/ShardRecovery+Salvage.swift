@@ -20,7 +20,7 @@ extension ShardRecovery {
         if holdsEverything { return nil }
         guard let (source, record, identity) = try publishNewestState(for: empty, genesis: previous?.genesis.id)
         else { return nil }
-        guard let shard = try restore.load(identity, record)
+        guard let shard = try restore.load(.file(identity), record)
         else { throw refusal("the snapshot of the rebuilt state cannot be read") }
         shard.lastSnapshotBatch = record.batch
         shard.contacts.records = empty.contacts.records
@@ -36,13 +36,13 @@ extension ShardRecovery {
     /// Only a state of the lost genesis will do. An earlier one may have other partitions, or offsets in deleted topics.
     private mutating func publishNewestState(for empty: Shard, genesis: Digest?) throws(RecoveryError) -> Published? {
         let backup = options.backedUpShard(empty.index)
-        var candidates: [(record: JournalRecord, snapshot: SnapshotIdentity?)] = restore.snapshots.compactMap {
-            identity in identity.journalRecord.withUnsafeBytes { JournalRecord($0) }.map { ($0, identity) }
+        var candidates: [(record: JournalRecord, snapshot: StoredSnapshot?)] = restore.listing.usable.compactMap {
+            snapshot in snapshot.identity.record.map { ($0, snapshot) }
         }
         if let backup { candidates.append((backup.record, nil)) }
         for (record, snapshot) in candidates.sorted(by: { $0.record.batch > $1.record.batch })
         where record.genesis.id == genesis {
-            if let snapshot, let shard = try? restore.load(snapshot, record) {
+            if let snapshot, let shard = try loadIfUsable(snapshot, record) {
                 return try publish(shard.engine, shard.applier.version, at: record, for: empty)
             }
             if restore.transientFailure != nil { throw .failure(restore.refusal(lost: "it needs an older state")) }
@@ -52,6 +52,16 @@ extension ShardRecovery {
         }
         guard let backup else { return nil }
         throw refusal("it would start from nothing, because --rebuild cannot use the backup \(backup.path)", .topic)
+    }
+
+    /// Throws only if the brokers cannot be read, so that an outage never makes a rebuild take an older state.
+    private mutating func loadIfUsable(_ snapshot: StoredSnapshot, _ record: JournalRecord) throws(RecoveryError)
+        -> Shard?
+    {
+        do { return try restore.load(snapshot, record) } catch {
+            if case .failure(.transport) = error { throw error }
+            return nil
+        }
     }
 
     /// Brings a state up to date as far as possible, and publishes it as batch 1. All effects on the way are discarded.
@@ -97,11 +107,11 @@ extension ShardRecovery {
             let first = try context.storage.publishFirstBatch(
                 engine, of: genesis, after: source.genesis, shard: empty.index, offsets: offsets,
                 version: (configured.digest, nil, empty.inputs.map(\.partition.topic)), pause: context.pause)
+            try copier?.copy(first.snapshot, pause: context.pause)
             return (source, first.record, first.snapshot)
         } catch {
             if let failure = error as? TransportFailure { throw .failure(.transport(failure)) }
-            let reason = (error as? SnapshotFailure)?.text ?? "\(error)"
-            throw refusal("it cannot save its rebuilt state: \(reason)")
+            throw refusal("it cannot save its rebuilt state: \(failureText(error))")
         }
     }
 }

@@ -28,12 +28,17 @@ struct ShardRecoveryInputs {
     let journal: JournalHistory
     /// The shard's in-memory state, if it was revoked from this worker and has now been assigned to it again.
     let retained: Shard?
+    let listing: SnapshotListing
 
-    init(index: Int32, committed: [TopicPartition: Int64], journal: JournalHistory, retained: Shard?) {
+    init(
+        index: Int32, committed: [TopicPartition: Int64], journal: JournalHistory, retained: Shard?,
+        listing: SnapshotListing
+    ) {
         self.index = index
         self.committed = committed.filter { $0.key.partition == index }
         self.journal = journal
         self.retained = retained
+        self.listing = listing
     }
 }
 
@@ -54,21 +59,21 @@ struct ShardRecovery {
     private let recoveryInputs: ShardRecoveryInputs
     var restore: ShardRestore
     var ledger: ContactLedger?
+    /// Nil unless the state is kept in Kafka.
+    var copier: (any SnapshotCopier)?
 
     init(
         _ context: RecoveryContext, _ options: WorkerOptions, _ recoveryInputs: ShardRecoveryInputs,
         randomID: @escaping () -> Digest
     ) {
         (self.context, self.options, self.recoveryInputs, self.randomID) = (context, options, recoveryInputs, randomID)
-        restore = ShardRestore(
-            context, shard: recoveryInputs.index, recoveryInputs.journal,
-            context.storage.list(group: context.group, shard: recoveryInputs.index))
+        restore = ShardRestore(context, shard: recoveryInputs.index, recoveryInputs.journal, recoveryInputs.listing)
     }
 
     mutating func recover() throws(WorkerFailure) -> RecoveredShard {
         let journal = recoveryInputs.journal
         do throws(RecoveryError) {
-            if journal.wasNeverCommitted && restore.snapshots.isEmpty && recoveryInputs.committed.isEmpty {
+            if journal.wasNeverCommitted && restore.listing.usable.isEmpty && recoveryInputs.committed.isEmpty {
                 return RecoveredShard(shard: try newShard(after: nil), point: .newGenesis)
             }
             let (shard, point) = try restoreCommittedState()
@@ -139,9 +144,10 @@ struct ShardRecovery {
     /// Starts the shard from a new genesis if the operator has accepted the loss with `--rebuild`. Otherwise refuses to
     /// continue.
     private mutating func rebuild(_ reason: String) throws(WorkerFailure) -> RecoveredShard {
+        if let failure = restore.listing.topicFailure { throw .transport(failure) }
         // Without a journal, use the newest snapshot. Compare by genesis first, because batch numbers restart with each
         // genesis.
-        let saved = restore.snapshots.compactMap { $0.journalRecord.withUnsafeBytes { JournalRecord($0) } }
+        let saved = restore.listing.usable.compactMap(\.identity.record)
         let previous =
             recoveryInputs.journal.last?.record
             ?? saved.max { ($0.genesis.createdAt, $0.batch) < ($1.genesis.createdAt, $1.batch) }

@@ -3,7 +3,7 @@
 // later batches for replay.
 //
 // Nothing here uses the consumer group or commits anything. Any process that can read the journal, the inputs and the
-// snapshot directory can restore a shard.
+// snapshots or their copies can restore a shard.
 import Codec
 import Engine
 import Model
@@ -13,22 +13,17 @@ struct ShardRestore {
     let context: RecoveryContext
     let index: Int32
     let journal: JournalHistory
-    /// The shard's snapshots that appear to be complete, newest first.
-    let snapshots: [SnapshotIdentity]
+    let listing: SnapshotListing
     /// The error from a snapshot that is unreadable now but may be readable later. While this is set, the state is not
     /// considered lost.
     private(set) var transientFailure: SnapshotFailure?
     private var lacksUnreadRecords = false
 
-    /// `listing` holds the contents of this shard's snapshot directory.
-    init(
-        _ context: RecoveryContext, shard index: Int32, _ journal: JournalHistory,
-        _ listing: (usable: [SnapshotIdentity], damaged: [SnapshotFailure])
-    ) {
-        (self.context, self.index, self.journal) = (context, index, journal)
-        snapshots = listing.usable
+    init(_ context: RecoveryContext, shard index: Int32, _ journal: JournalHistory, _ listing: SnapshotListing) {
+        (self.context, self.index, self.journal, self.listing) = (context, index, journal, listing)
         transientFailure = listing.damaged.first(where: \.mayBeTransient)
         for failure in listing.damaged { reportUnusable(failure.text) }
+        if let failure = listing.topicFailure { reportUnusable("its copies cannot be listed: \(failure.text)") }
     }
 
     private func reportUnusable(_ reason: String) { context.observe(.snapshotUnusable(shard: index, reason: reason)) }
@@ -36,7 +31,16 @@ struct ShardRestore {
     /// Restores the shard from its newest usable snapshot, or from its genesis if there is none. Queues the later
     /// batches for replay, up to `last`, the journal's last record.
     mutating func restore(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
-        for identity in snapshots {
+        do throws(RecoveryError) { return try restoreListed(upTo: last) } catch {
+            if case .failure = error { throw error }
+            try listing.requireComplete()
+            throw error
+        }
+    }
+
+    private mutating func restoreListed(upTo last: JournalRecord) throws(RecoveryError) -> (Shard, RecoveryPoint) {
+        for snapshot in listing.usable {
+            let identity = snapshot.identity
             guard let entryIndex = journal.index(of: identity) else {
                 reportUnusable("batch \(identity.batch): the committed journal does not contain this batch")
                 continue
@@ -46,9 +50,9 @@ struct ShardRestore {
             // shard retries a failed restore again and again.
             try checkRetained(record.offsets, after: record.batch, to: last)
             try context.checkEngine(of: ArraySlice(journal.entries[(entryIndex + 1)...].map(\.record)), upTo: last)
-            guard let shard = try load(identity, record) else { continue }
+            guard let shard = try load(snapshot, record) else { continue }
             try planReplay(shard, journal.entries[(entryIndex + 1)...], upTo: last)
-            return (shard, .snapshot(batch: identity.batch))
+            return (shard, snapshot.recoveryPoint)
         }
         guard let first = journal.entries.first, first.record.batch == 0 else {
             throw .lost("there is no usable snapshot, and its journal no longer starts with its genesis")
@@ -119,18 +123,21 @@ struct ShardRestore {
 
     /// Loads a snapshot into a new shard. Returns nil if the file turns out to be unusable, so that the caller tries
     /// the next one.
-    mutating func load(_ identity: SnapshotIdentity, _ record: JournalRecord) throws(RecoveryError) -> Shard? {
-        let context = context
+    mutating func load(_ snapshot: StoredSnapshot, _ record: JournalRecord, hasReadVersions: Bool = false)
+        throws(RecoveryError) -> Shard?
+    {
+        let (context, identity) = (context, snapshot.identity)
         let version = try context.version(record.version)
         var shard: Shard?
         var recoveryError: RecoveryError?
+        var lacksVersion = false
         let journalPosition = JournalPosition(
             batch: identity.batch, chain: identity.chain, record: identity.journalRecord)
         let file = "batch \(identity.batch)"
         let prefaulter = MemoryPrefaulter(context.executors, .normal)
         let indexer = BackgroundIndexer(context.executors)
         do throws(SnapshotFailure) {
-            try context.storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
+            let interruption = try context.load(snapshot) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 context.feedWatchdog()
                 do throws(Engine.CorruptState) {
                     if let shard {
@@ -141,6 +148,11 @@ struct ShardRestore {
                     let (digest, header) = try SnapshotProgress.split(header: chunk)
                     var previous: KnownVersion?
                     if let digest {
+                        // A copy is being read with the only client that could read the rules versions.
+                        if case .copy = snapshot, !hasReadVersions, context.versions.stored[digest] == nil {
+                            lacksVersion = true
+                            throw Engine.CorruptState(reason: "the previous rules version has not been read")
+                        }
                         do throws(RecoveryError) { previous = try context.version(digest) } catch {
                             recoveryError = error
                             throw Engine.CorruptState(reason: "the previous rules version is unknown")
@@ -150,6 +162,10 @@ struct ShardRestore {
                     try new.engine.restoreHeader(header, oldRules: previous?.rules)
                     shard = new
                 } catch { throw .damaged(file: file, reason: error.reason) }
+            }
+            if let interruption {
+                recoveryError = .failure(.transport(interruption))
+                throw .io(file: file, reason: interruption.text)
             }
             guard let shard else { throw .damaged(file: file, reason: "the snapshot contains no state") }
             guard indexer.wait() else { throw .io(file: file, reason: "loading was cancelled") }
@@ -161,6 +177,10 @@ struct ShardRestore {
             // the next snapshot loads.
             _ = indexer.wait()
             if let recoveryError { throw recoveryError }
+            if lacksVersion {
+                do throws(WorkerFailure) { try context.readVersions() } catch { throw .failure(error) }
+                return try load(snapshot, record, hasReadVersions: true)
+            }
             reportUnusable(error.text)
             if error.mayBeTransient { transientFailure = error }
             return nil

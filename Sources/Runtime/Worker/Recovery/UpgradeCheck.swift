@@ -17,7 +17,8 @@ package struct UpgradeCheck {
     /// The ranges that `reader` reports must end at the last stable offset, because transactions left open by a crash
     /// have not been aborted yet. `makeSource` creates a consumer that does not join a group.
     package init(
-        group: String, topics: OutputTopics, configured: Version, storage: any SnapshotStorage, reader: any LogReader,
+        group: String, topics: OutputTopics, configured: Version, storage: any SnapshotStorage,
+        copies: (any SnapshotCopies)? = nil, reader: any LogReader,
         makeSource: @escaping () throws(TransportFailure) -> any RecordSource, observe: @escaping (WorkerEvent) -> Void
     ) {
         let (clock, versions) = (TrustedClock(), VersionCache(source: ""))
@@ -32,7 +33,7 @@ package struct UpgradeCheck {
             pause: {
                 reader.serveCallbacks()
                 clock.sleep(100)
-            }, feedWatchdog: {}, replaysOlderEngines: true)
+            }, feedWatchdog: {}, replaysOlderEngines: true, copies: copies)
     }
 
     /// Throws if the process must not start. Unless an upgrade is under way, this reads only the rules versions and at
@@ -46,7 +47,7 @@ package struct UpgradeCheck {
         var acceptsDifferences = false
         for index in 0..<count {
             // List the snapshots first, because the other build may still be running and writing newer ones.
-            let listing = context.storage.list(group: context.group, shard: index)
+            let listing = try context.listSnapshots(of: index)
             let journal = try context.readJournal(of: index)
             guard let last = journal.last?.record else { continue }
             if context.versions.stored[last.version] == nil { try context.readVersions() }
@@ -58,7 +59,7 @@ package struct UpgradeCheck {
             // snapshots may be on another host, in which case the process on that host checks it.
             let mayBeOnAnotherHost =
                 journal.entries.first?.record.batch != 0 && listing.damaged.isEmpty
-                && !listing.usable.contains { journal.index(of: $0) != nil }
+                && !listing.usable.contains { journal.index(of: $0.identity) != nil }
             if !mayBeOnAnotherHost { restores.append(ShardRestore(context, shard: index, journal, listing)) }
         }
         if restores.isEmpty { return }

@@ -11,7 +11,8 @@ final class SnapshotProgress {
     /// that pause, the next snapshot step encodes only one chunk.
     private static let longSliceTimerCount: UInt64 = 500
 
-    let batch: UInt64
+    let identity: SnapshotIdentity
+    var batch: UInt64 { identity.batch }
     let customers: Int
     private let sink: any SnapshotSink
     private let bounds: BatchBounds
@@ -33,17 +34,13 @@ final class SnapshotProgress {
     /// applied since.
     init(_ shard: Shard, group: String, storage: any SnapshotStorage, clock: TrustedClock) throws(SnapshotFailure) {
         precondition(shard.pending.isEmpty, "a snapshot must start at the end of a batch")
-        batch = shard.sealed.batch
+        identity = shard.snapshotIdentity(group: group)
         bounds = shard.bounds
         self.clock = clock
         startedAt = clock.elapsed()
         firedAtLastStep = shard.engine.firedDeadlines
         customers = shard.engine.customerCount
-        sink = try storage.begin(
-            SnapshotIdentity(
-                group: group, topics: shard.inputs.map(\.partition.topic), shard: shard.index,
-                batch: shard.sealed.batch,
-                chain: shard.sealed.chain, journalRecord: shard.sealed.record))
+        sink = try storage.begin(identity)
         let header = ByteBuffer(capacity: 256)
         header.append(shard.previousVersion ?? .zero)
         shard.engine.beginSnapshot(into: header)
@@ -107,5 +104,14 @@ final class SnapshotProgress {
     func drop(_ engine: Engine) {
         engine.endSnapshot()
         sink.drop()
+    }
+}
+
+extension Shard {
+    /// The identity of a snapshot of the last sealed batch.
+    func snapshotIdentity(group: String) -> SnapshotIdentity {
+        SnapshotIdentity(
+            group: group, topics: inputs.map(\.partition.topic), shard: index, batch: sealed.batch, chain: sealed.chain,
+            journalRecord: sealed.record)
     }
 }

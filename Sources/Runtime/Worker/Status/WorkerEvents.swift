@@ -34,6 +34,10 @@ package enum WorkerEvent: Sendable, Equatable {
     case snapshotUnusable(shard: Int32, reason: String)
     case snapshotFailed(shard: Int32, reason: String)
     case snapshotWritten(shard: Int32, batch: UInt64, customers: Int, milliseconds: Int64)
+    /// The snapshot now has a complete copy in the topic.
+    case snapshotCopied(shard: Int32, batch: UInt64, bytes: Int, milliseconds: Int64)
+    /// This is repeated with each attempt, at increasing intervals.
+    case snapshotCopyFailed(shard: Int32, reason: String)
     /// Transactions are hanging in these output partitions, or the group's offsets are still unstable. The worker
     /// aborts any transaction that it may have left there.
     case hangingTransactions([TopicPartition])
@@ -89,6 +93,8 @@ package enum RecoveryPoint: Sendable, Equatable {
     /// The shard starts empty, from its existing genesis, and replays its whole journal.
     case genesis
     case snapshot(batch: UInt64)
+    /// The shard starts from the copy of a snapshot that the topic holds.
+    case copy(batch: UInt64)
     /// The shard was still in memory, and no other member had committed to it in the meantime.
     case memory(batch: UInt64)
 }
@@ -120,6 +126,7 @@ extension RecoveryPoint {
         case .newGenesis: "new genesis"
         case .genesis: "genesis"
         case .snapshot(let batch): "snapshot of batch \(batch)"
+        case .copy(let batch): "copy of batch \(batch)"
         case .memory(let batch): "memory, batch \(batch)"
         }
     }

@@ -17,7 +17,7 @@ extension DaemonMetrics {
         var status = ServiceStatus()
         status.daemon = report
         status.sources = SourcesReport(intake?.intake)
-        status.problems = loadProblems(status.daemon) + clockProblems + ruleProblems + otherProblems
+        status.problems = loadProblems(status.daemon) + unserved.problems + clockProblems + ruleProblems + otherProblems
         status.problems += (status.sources?.problems ?? []) + (backups?.problems ?? [])
         let reasons = RejectionReason.allCases.sorted { $0.name < $1.name }
         for (topic, counts) in countsByTopic {
@@ -46,6 +46,11 @@ extension DaemonMetrics {
         report.figures[.memoryLimitBytes] = Double(settings.memoryLimit)
         report.figures[.lagRecords] = lags.isEmpty ? nil : lags.reduce(0, +)
         report.figures[.lagSeconds] = report.shards.values.compactMap(\.lagSeconds).max()
+        if !unserved.isEmpty {
+            let records = (report.figures[.lagRecords] ?? 0) + Double(unserved.records)
+            report.figures[.lagRecords] = unserved.lacksIntake ? nil : records
+            report.figures[.lagSeconds] = max(report.figures[.lagSeconds] ?? 0, Double(unserved.milliseconds) / 1_000)
+        }
         report.figures[.recoveries] = Double(totals.recoveries)
         report.figures[.snapshotAgeSeconds] = report.shards.values.compactMap(\.snapshotAgeSeconds).max()
         report.figures[.backupAgeSeconds] = backups?.findings?.lastSuccess.map { Double(now - $0) / 1_000 }

@@ -12,6 +12,7 @@ import Processes
 import Reporting
 import Rules
 import Settings
+import SnapshotStore
 import Telemetry
 import Threads
 import Worker
@@ -51,6 +52,11 @@ struct DaemonMetrics {
     /// Nil on Kafka.
     var log: Sweeper.Status?
     var backups: BackupWatch.Status?
+    /// Nil unless the state is kept in Kafka.
+    var copies: TopicCopier.Status?
+    /// The number of shards of all instances. It is nil on the embedded log, and until the brokers have responded.
+    var groupShards: Int32?
+    var unserved = UnservedShards.Finding()
     /// The problems that do not follow from the values above.
     var otherProblems: [HealthProblem] = []
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
@@ -174,6 +180,16 @@ struct DaemonMetrics {
     private func addShards(to metrics: inout MetricsText) {
         metrics.add(
             "rfmd_shards", .gauge, "Shards assigned to this process.", Double(workers.flatMap(\.shards).count))
+        if let groupShards {
+            metrics.add("rfmd_group_shards", .gauge, "Shards of all instances together.", Double(groupShards))
+            metrics.add(
+                "rfmd_unserved_shards", .gauge, "Shards of other instances whose records are waiting in vain.",
+                Double(unserved.shards.count))
+            metrics.add(
+                "rfmd_unserved_lag_records", .gauge,
+                "Input records that wait for those shards; absent while nobody serves the intake.",
+                unserved.lacksIntake ? [] : [([], Double(unserved.records))])
+        }
         add("rfmd_customers", "Customers in a shard.", to: &metrics) { Double($0.customers) }
         add("rfmd_visitors", "Anonymous visitors in a shard.", to: &metrics) { Double($0.visitors) }
         add("rfmd_dropped_visits_total", "Visitors' events that a full shard dropped.", to: &metrics) {
@@ -229,6 +245,12 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_snapshot_failures_total", .counter, "Snapshots that could not be written.",
             Double(StatusLine.sum(workers).1.snapshotFailures))
+        guard let copies else { return }
+        metrics.add(
+            "rfmd_snapshot_copies_total", .counter, "Snapshots that were copied to Kafka.", Double(copies.copies))
+        metrics.add(
+            "rfmd_snapshot_copy_failures_total", .counter, "Attempts to copy a snapshot to Kafka that failed.",
+            Double(copies.failures))
     }
 
     // MARK: The intake

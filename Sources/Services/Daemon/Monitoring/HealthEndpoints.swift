@@ -11,6 +11,7 @@ import Poller
 import Processes
 import Reporting
 import Settings
+import SnapshotStore
 import Synchronization
 import Telemetry
 import Threads
@@ -84,6 +85,11 @@ package final class HealthEndpoints: Sendable {
         metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
         metrics.otherProblems += service?.clock.problems ?? []
         metrics.otherProblems += service?.pollers.problems ?? []
+        metrics.otherProblems += service?.copying.problems ?? []
+        metrics.copies = service?.copying.copier?.status
+        if let service, terms.describesCluster {
+            (metrics.groupShards, metrics.unserved) = (service.environment.partitions, service.shardWatch.finding)
+        }
         if let version = service?.edited.compiled.version {
             metrics.settings.playbooks = version.playbooks
             metrics.usesWallClock = version.clockMode == .wall

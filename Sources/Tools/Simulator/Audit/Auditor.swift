@@ -315,58 +315,83 @@ struct Auditor {
 
     // MARK: Snapshots
 
-    private var storage: FileSnapshotStorage {
+    /// The snapshot folder of each machine.
+    private var storages: [FileSnapshotStorage] {
         let process = SimulatedProcess(
             world, name: "auditor", instance: "auditor", version: 0, rebuilds: false, skew: 0)
-        do throws(SnapshotFailure) {
-            return try FileSnapshotStorage(
-                folder: SimulatedDisk.folder, instance: "auditor", writer: "auditor", calls: world.disk.calls(process),
-                executors: InlineExecutorFactory())
-        } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
+        return world.disk.machines.map { machine in
+            do throws(SnapshotFailure) {
+                return try FileSnapshotStorage(
+                    folder: SimulatedDisk.folder, instance: "auditor", writer: "auditor",
+                    calls: world.disk.calls(process, on: machine), executors: InlineExecutorFactory())
+            } catch { preconditionFailure("the simulated folder cannot be used: \(error.text)") }
+        }
     }
 
-    /// Returns the chain digests of all readable snapshots.
+    private func copies(of shard: Int32) -> [SnapshotCopy] {
+        world.options.copies == nil ? [] : CopyAudit(world: world).copies(of: shard)
+    }
+
+    /// Returns the chain digests of all readable snapshots and copies.
     private func snapshotChains() -> Set<Digest> {
-        let storage = storage
+        let storages = storages
         return Set(
-            (0..<world.options.shards).flatMap { storage.list(group: World.group, shard: $0).usable.map(\.chain) })
+            (0..<world.options.shards).flatMap { shard in
+                storages.flatMap { $0.list(group: World.group, shard: shard).usable.map(\.chain) }
+                    + copies(of: shard).map(\.identity.chain)
+            })
     }
 
-    /// Checks that each published snapshot belongs to a committed batch and holds the state after that batch.
+    /// Checks every published snapshot, and every copy that was ever sealed.
     private func checkSnapshots(_ expected: Expected) throws(Violation) {
-        let storage = storage
+        let storages = storages
         let versions = try readVersions()
         for index in 0..<world.options.shards {
-            let (usable, damaged) = storage.list(group: World.group, shard: index)
-            if !damaged.isEmpty
-                && !world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.misnamedCopies > 0)
-            {
-                throw Violation(
-                    "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
-            }
-            try checkTrimming(index, usable)
-            for identity in usable {
-                let location = "shard \(index): the snapshot of batch \(identity.batch)"
-                guard let state = expected.states[identity.chain] else {
-                    // A rebuild publishes its first snapshot before it commits.
-                    if identity.journalRecord.withUnsafeBytes({ JournalRecord($0) })?.slices.isEmpty == true {
-                        continue
+            for storage in storages {
+                let (usable, damaged) = storage.list(group: World.group, shard: index)
+                if !damaged.isEmpty
+                    && !world.waives(.damagedSnapshot, if: world.disk.flippedBits + world.disk.misnamedCopies > 0)
+                {
+                    throw Violation(
+                        "shard \(index): a snapshot is damaged although no disk fault was injected: \(damaged[0].text)")
+                }
+                if world.options.copies == nil { try checkTrimming(index, usable) }
+                for identity in usable {
+                    try check(identity, "snapshot", mayBeDamaged: world.disk.flippedBits > 0, expected, versions) {
+                        body throws(SnapshotFailure) in try storage.load(identity, body: body)
                     }
-                    throw Violation("\(location) does not belong to a committed batch")
-                }
-                guard let record = identity.journalRecord.withUnsafeBytes({ JournalRecord($0) }),
-                    record.chain == identity.chain
-                else {
-                    throw Violation("\(location) contains the wrong journal record")
-                }
-                switch ShardAudit.restore(identity, record, versions, storage) {
-                case .success(let engine):
-                    if engine.stateDigest() != state { throw Violation("\(location) differs from the replayed state") }
-                case .failure(let failure):
-                    if world.waives(.damagedSnapshot, if: world.disk.flippedBits > 0) { continue }
-                    throw Violation("\(location): \(failure.text)")
                 }
             }
+            if world.options.copies == nil { continue }
+            let audit = CopyAudit(world: world)
+            try audit.checkTrimming(of: index)
+            for copy in copies(of: index) {
+                try check(copy.identity, "copy", mayBeDamaged: false, expected, versions) {
+                    body throws(SnapshotFailure) in try audit.load(copy, body: body)
+                }
+            }
+        }
+    }
+
+    /// Checks that a snapshot belongs to a committed batch and holds the state after that batch.
+    private func check(
+        _ identity: SnapshotIdentity, _ kind: String, mayBeDamaged: Bool, _ expected: Expected,
+        _ versions: [Digest: Version], load: ShardAudit.ChunkReader
+    ) throws(Violation) {
+        let location = "shard \(identity.shard): the \(kind) of batch \(identity.batch)"
+        guard let state = expected.states[identity.chain] else {
+            // A rebuild publishes its first snapshot before it commits.
+            if identity.record?.slices.isEmpty == true { return }
+            throw Violation("\(location) does not belong to a committed batch")
+        }
+        guard let record = identity.record, record.chain == identity.chain else {
+            throw Violation("\(location) contains the wrong journal record")
+        }
+        switch ShardAudit.restore(record, versions, load: load) {
+        case .success(let engine):
+            if engine.stateDigest() != state { throw Violation("\(location) differs from the replayed state") }
+        case .failure(let failure):
+            if !world.waives(.damagedSnapshot, if: mayBeDamaged) { throw Violation("\(location): \(failure.text)") }
         }
     }
 

@@ -333,8 +333,7 @@ struct ShardAudit {
 
     /// Loads a snapshot into a new engine.
     static func restore(
-        _ identity: SnapshotIdentity, _ record: JournalRecord, _ versions: [Digest: Version],
-        _ storage: any SnapshotStorage
+        _ record: JournalRecord, _ versions: [Digest: Version], load: ChunkReader
     ) -> Result<Engine, SnapshotFailure> {
         guard let (version, rules) = try? resolveVersion(record.version, versions) else {
             return .failure(.damaged(file: "", reason: "its rules version is unknown"))
@@ -344,7 +343,7 @@ struct ShardAudit {
             rebuiltUpTo: record.genesis.rebuiltUpTo)
         var hasHeader = false
         do throws(SnapshotFailure) {
-            try storage.load(identity) { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
+            try load { (chunk: UnsafeRawBufferPointer) throws(SnapshotFailure) in
                 do throws(Engine.CorruptState) {
                     if hasHeader { return try engine.restoreCustomers(chunk) }
                     hasHeader = true
@@ -361,4 +360,9 @@ struct ShardAudit {
         } catch { return .failure(error) }
         return .success(engine)
     }
+}
+
+extension ShardAudit {
+    /// Calls its argument with each chunk of a snapshot.
+    typealias ChunkReader = ((UnsafeRawBufferPointer) throws(SnapshotFailure) -> Void) throws(SnapshotFailure) -> Void
 }

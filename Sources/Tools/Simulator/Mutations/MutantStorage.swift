@@ -2,6 +2,7 @@
 // detect it. Mutation.swift lists the mutations.
 import Codec
 import Model
+import SnapshotStore
 import Worker
 
 final class MutantStorage: SnapshotStorage, @unchecked Sendable {
@@ -93,4 +94,28 @@ private final class EagerSnapshotSink: SnapshotSink, @unchecked Sendable {
     func publish() { publishIfDurable() }
     var isPublished: Bool { hasCalledPublish && real.isPublished }
     func drop() { real.drop() }
+}
+
+/// A faulty producer. As a copy is sealed, it damages that copy's last record, as if nothing had verified it.
+final class MutantCopySink: PlainSink {
+    private let real: SimulatedPlainSink
+    private let world: World
+
+    init(_ real: SimulatedPlainSink, _ world: World) { (self.real, self.world) = (real, world) }
+
+    func send(
+        to partition: TopicPartition, key: [UInt8]?, value: UnsafeRawBufferPointer, headers: [RecordHeader],
+        timestamp: Int64?
+    ) {
+        if key?.withUnsafeBytes({ CopyRecordKey($0) })?.kind == .seal, world.random.one(in: 4),
+            let stored = world.cluster.log(partition).entries.last?.value
+        {
+            UnsafeMutableRawBufferPointer(mutating: stored)[0] ^= 1
+        }
+        real.send(to: partition, key: key, value: value, headers: headers, timestamp: timestamp)
+    }
+
+    func flush() throws(TransportFailure) { try real.flush() }
+
+    func close() { real.close() }
 }

@@ -142,6 +142,14 @@ public enum Mutation: String, CaseIterable, Sendable {
     case announcementsForgotten, recountSkipsRecord
     /// The intake reads an undone import again, or the undo overlooks the ids that only that import brought.
     case undoneImportRead, strangersOverlooked
+    /// The journal is trimmed by the local snapshots alone, although the state is kept in Kafka.
+    case trimmedPastCopies
+    /// A copy is sealed although one of its records is damaged.
+    case damagedCopySealed
+    /// A restore succeeds without having copied its snapshots to Kafka.
+    case restoreNotCopied
+
+    var needsCopies: Bool { [.trimmedPastCopies, .damagedCopySealed, .restoreNotCopied].contains(self) }
 
     var needsUndo: Bool { self == .undoneImportRead || self == .strangersOverlooked }
     var needsRecount: Bool { self == .announcementsForgotten || self == .recountSkipsRecord }
@@ -150,7 +158,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     var needsRestore: Bool {
         switch self {
         case .tornCut, .gapEventsUnread, .gapActionsUnread, .newerErasuresUnread, .newerRefusalsUnread, .pauseIgnored,
-            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount, .staleKeysUnread:
+            .halfRestoredStarted, .timersAheadOfGap, .holdoutByShardCount, .staleKeysUnread, .restoreNotCopied:
             true
         default: needsRecount || needsUndo
         }
@@ -241,6 +249,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case .removalNotPreserved:
             faults = []
             (options.records, options.snapshotEvery, options.snapshotsKept) = (160, 100, 100)
+        case .trimmedPastCopies, .damagedCopySealed: (faults, options.snapshotEvery) = ([], 400)
         case .suspendDropped: faults = [.newVersion]
         case .entriesNotWritten:
             faults = []
@@ -282,6 +291,10 @@ public enum Mutation: String, CaseIterable, Sendable {
             MutantSink(sink, self, world)
         default: sink
         }
+    }
+
+    func copySink(_ sink: SimulatedPlainSink, _ world: World) -> any PlainSink {
+        self == .damagedCopySealed ? MutantCopySink(sink, world) : sink
     }
 
     func intakeSink(_ sink: SimulatedSink, _ world: World) -> any TransactionSink {

@@ -27,7 +27,8 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
 
     var shards: CommittedShards {
         CommittedShards(
-            group: World.group, topics: World.outputs, storage: process.makeStorage(), reader: reader,
+            group: World.group, topics: World.outputs, storage: process.makeStorage(), copies: process.copies,
+            reader: reader,
             makeSource: process.makeSourceWithoutGroup,
             executors: SimulatedExecutorFactory(world: world, process: process), clock: clock, progress: {})
     }
@@ -38,6 +39,7 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
             group: World.group, topics: World.outputs, version: world.versions[process.version],
             sources: hasIntake ? world.sourceOptions.topics.map(\.name) : [])
         (options.partitions, options.acceptsLoss) = (world.options.shards, true)
+        if world.options.copies != nil { options.optionalOutputs.insert(.snapshots) }
         options.editing = world.editPublisher.rules(process.version)
         return options
     }
@@ -79,7 +81,9 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
 
     /// Adds the surviving snapshots and the copy of the topics to a backup.
     func compose(_ backup: [UInt8], copy: [UInt8]) throws -> [UInt8] {
-        let found = SnapshotSet(group: World.group, shards: world.options.shards, in: [process.makeStorage()])
+        // The operator has gathered the files of all machines.
+        let storages = world.disk.machines.map(process.makeStorage(on:))
+        let found = SnapshotSet(group: World.group, shards: world.options.shards, in: storages)
         // Like `rfmd restore FILE`, this uses no snapshots from after another restore.
         let snapshots = try found.continues(Self.opener(backup)().verify()) ? found : nil
         let composed = try ComposedBackup(
@@ -124,7 +128,9 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         // succession of them could keep the restore waiting for ever.
         var quiet = self
         quiet.onDeletion = {}
-        try RecountSteps(World.outputs).run(quiet) {
+        var steps = RecountSteps(World.outputs)
+        steps.hasCopies = world.options.copies != nil
+        try steps.run(quiet) {
             var options = options
             options.isRecount = true
             let restore = try Restore(options, self, open: Self.opener(file))
@@ -185,8 +191,15 @@ struct SimulatedCommand: RestoreCluster, RestorePorts {
         for (partition, end) in offsets { try process.request("trim") { cluster.log(partition).delete(before: end) } }
     }
 
+    func copy(_ snapshots: [SnapshotIdentity]) throws {
+        guard let copies = world.options.copies, world.mutation != .restoreNotCopied else { return }
+        let (writer, storage) = (process.makeCopyWriter(copies, reader), process.makeStorage())
+        for snapshot in snapshots { try writer.copy(snapshot, from: storage, id: randomID().low, now: clock.now()) }
+    }
+
     func resetSnapshots() throws -> (any SnapshotStorage, ChunkSpool) {
-        if !process.isDead { world.disk.wipe() }
+        // On a machine of its own, the command has an empty folder, and the daemons keep their old files.
+        if !process.isDead && world.options.copies == nil { world.disk.wipe() }
         return (SlowSnapshotStorage(process.makeStorage(), world, process), .memory)
     }
 }

@@ -123,6 +123,7 @@ final class FaultInjector {
     /// Creates the process of a command, which suffers the same faults as a daemon.
     func startCommand(_ name: String) -> SimulatedProcess {
         startCount += 1
+        world.disk.replaceMachine(of: name)
         let process = SimulatedProcess(
             world, name: "\(name)#\(startCount)", instance: name, version: options.rules[rulesIndex], rebuilds: false,
             skew: random.int64(-50...50))
@@ -135,7 +136,9 @@ final class FaultInjector {
     func stopForRestore() {
         // A process that has just refused to start is judged by the faults that came before it.
         for process in processes { process.reportExit() }
-        (isRestoring, hasRefusedToStart, mayRefuseToStart) = (true, false, world.disk.failsReads)
+        (isRestoring, hasRefusedToStart, mayRefuseToStart) = (
+            true, false, world.disk.failsReads && options.copies == nil
+        )
         (mustRefuseToStart, usesRebuild) = (false, false)
         for process in alive where !process.workers.isEmpty { process.kill() }
     }
@@ -203,7 +206,7 @@ final class FaultInjector {
 
     private func inject(_ fault: Fault) {
         switch fault {
-        case .kill, .killAtPoint, .powerLoss, .pause, .restart, .scale, .takeOver: injectProcessFault(fault)
+        case .kill, .killAtPoint, .powerLoss, .pause, .restart, .scale, .takeOver, .diskLost: injectProcessFault(fault)
         case .diskFull, .diskBroken, .diskUnreadable, .slowDisk, .bitRot, .misnamedFile, .wipe: injectDiskFault(fault)
         case .retention, .unreadDeleted: applyRetention(includingUnread: fault == .unreadDeleted)
         case .journalRecreated, .inputRecreated:
@@ -218,6 +221,12 @@ final class FaultInjector {
         case .kill:
             traceFault("kill \(victim.name)")
             victim.kill()
+            world.processDied(victim)
+        case .diskLost:
+            traceFault("kill \(victim.name), whose disk is lost for good")
+            for process in alive where process.instance == victim.instance { process.kill() }
+            world.disk.replaceMachine(of: victim.instance)
+            world.statistics.lostDisks += 1
             world.processDied(victim)
         case .killAtPoint: victim.crashPointsLeft = random.int(0...300)
         case .powerLoss:
@@ -267,7 +276,7 @@ final class FaultInjector {
             afterUnlessHealed(milliseconds) { disk.failsSync = false }
         case .diskUnreadable:
             disk.failsReads = true
-            mayRefuseToStart = true
+            noteLostSnapshots()
             afterUnlessHealed(milliseconds) { disk.failsReads = false }
         case .misnamedFile: if disk.copyToWrongName() { traceFault("a snapshot is copied to a wrong name") }
         case .slowDisk:
@@ -276,15 +285,18 @@ final class FaultInjector {
         case .bitRot:
             if disk.flipBit() {
                 traceFault("a bit of a snapshot is flipped")
-                mayRefuseToStart = true
+                noteLostSnapshots()
             }
         default:
             if !random.one(in: 4) { return }
             traceFault("every snapshot is deleted")
             disk.wipe()
-            mayRefuseToStart = true
+            noteLostSnapshots()
         }
     }
+
+    /// With the state in Kafka, no fault of a disk excuses a refusal.
+    private func noteLostSnapshots() { if options.copies == nil { mayRefuseToStart = true } }
 
     private func injectClusterFault(_ fault: Fault) {
         let cluster = world.cluster
@@ -440,6 +452,7 @@ final class FaultInjector {
         (mayRefuseToStart, usesRebuild) = (false, false)
         let victims = alive
         for victim in victims { victim.kill() }
+        for instance in desiredInstances { world.disk.replaceMachine(of: instance) }
         for victim in victims { world.processDied(victim) }
     }
 

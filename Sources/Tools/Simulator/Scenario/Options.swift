@@ -56,11 +56,13 @@ enum Fault: CaseIterable {
     case registryDown
     /// A dead-letter replay is killed before it commits, and leaves a transaction open in the intake's events topic.
     case replayKilled
+    /// A process is killed, and its machine loses its disk for good. Only runs with the state in Kafka have this.
+    case diskLost
 
     /// The faults that are drawn from separate random generators, so that they do not change the rest of a seed's
     /// scenario.
     static let drawnSeparately: [Fault] = [
-        .skippedMarkers, .hungProducer, .lateRequest, .lateClock, .registryDown, .replayKilled,
+        .skippedMarkers, .hungProducer, .lateRequest, .lateClock, .registryDown, .replayKilled, .diskLost,
     ]
 }
 
@@ -120,6 +122,8 @@ struct Options {
     /// The rule sets that have `outputs.profiles` on.
     var profileRules: [Int] = []
     var hasProfiles: Bool { !profileRules.isEmpty }
+    /// Nil unless the state is kept in Kafka.
+    var copies: CopyOptions?
     /// The disasters after which a backup is restored.
     var disasters: [RestoreDrill.Disaster] = []
     var hasRestores: Bool { !disasters.isEmpty }

@@ -371,35 +371,34 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
     func cleanUp(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
     ) {
+        let cleanUp = CleanUp(
+            group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
         executor.run { [unowned self] in
-            let oldest = storage.prune(group: group, shard: shard, keep: keep) { identity in
-                identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
+            // The intake's events are trimmed only when `erasure` is configured.
+            let trimmedInput = world.options.hasIdentity ? World.outputs.events : nil
+            let deletions = try? cleanUp.prune(storage, trimmedInput: trimmedInput) { () throws(TransportFailure) in
+                try copyLimit(of: cleanUp)
             }
-            guard let oldest, let offset = offsets[oldest] else { return }
-            let eventsOffset = eventsTrimOffset(group: group, shard: shard, genesis: genesis, batch: oldest)
+            guard let deletions, !deletions.isEmpty else { return }
             process.crashPoint("trim")
-            let (log, scheduler) = (world.cluster.log(journal), world.scheduler)
+            let logs = deletions.map { (world.cluster.log($0), $1) }
             _ = process.link.call(5_000) { [world = self.world] in
-                scheduler.trace.record(scheduler.now, "\(journal): trimmed before \(offset)")
-                log.delete(before: offset)
-                if let eventsOffset {
-                    world.statistics[.trimmedEvents] += 1
-                    world.eventLogs[Int(shard)].delete(before: eventsOffset)
+                for (log, offset) in logs {
+                    switch log.partition.topic {
+                    case World.outputs.events: world.statistics[.trimmedEvents] += 1
+                    case World.outputs.snapshots: if offset > log.start { world.statistics.trimmedCopies += 1 }
+                    default: world.trace.record(world.scheduler.now, "\(journal): trimmed before \(offset)")
+                    }
+                    log.delete(before: offset)
                 }
             }
         }
     }
 
-    /// Returns the offset up to which the intake's events topic can be trimmed, because this batch's snapshot covers
-    /// the earlier events. Returns nil if the run does not erase customers, because the topic is trimmed only when
-    /// `erasure` is configured.
-    private func eventsTrimOffset(group: String, shard: Int32, genesis: Digest, batch: UInt64) -> Int64? {
-        guard world.options.hasIdentity else { return nil }
-        let kept = storage.list(group: group, shard: shard).usable.first { identity in
-            identity.batch == batch
-                && identity.journalRecord.withUnsafeBytes { JournalRecord($0)?.genesis.id } == genesis
-        }
-        return kept?.offset(in: World.outputs.events)
+    private func copyLimit(of cleanUp: CleanUp) throws(TransportFailure) -> CleanUp.CopyLimit {
+        guard let copies = world.options.copies, world.mutation != .trimmedPastCopies else { return .none }
+        return try CopyOptions.topic.limit(
+            of: cleanUp, copies.schedule, now: process.clock.unconfirmedNow(), SimulatedReader(world, process))
     }
 }
 

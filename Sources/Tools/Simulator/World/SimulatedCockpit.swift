@@ -201,12 +201,12 @@ extension SimulatedProcess {
                 group: World.group, topics: World.outputs)
             options.bounds = world.options.bounds
             options.bounds.maxBufferedBytes = random.pick([300, 64 << 10])
-            return Follower(
-                options,
-                FollowerPorts(
-                    source: { () throws(TransportFailure) in try process.makeSourceWithoutGroup() },
-                    reader: { () throws(TransportFailure) in SimulatedReader(world, process) }, executors: executors,
-                    storage: storage, clock: clock, observe: observe))
+            var ports = FollowerPorts(
+                source: { () throws(TransportFailure) in try process.makeSourceWithoutGroup() },
+                reader: { () throws(TransportFailure) in SimulatedReader(world, process) }, executors: executors,
+                storage: storage, clock: clock, observe: observe)
+            ports.copies = copies
+            return Follower(options, ports)
         }
         for follower in followers {
             world.scheduler.start("\(name) follower \(follower.options.number)", self) { follower.run() }

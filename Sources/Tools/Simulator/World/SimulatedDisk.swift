@@ -1,4 +1,5 @@
-// The snapshot directory on a simulated disk, which can lose unsynced data, fill up, corrupt bits and be slow.
+// The snapshot directory on a simulated disk, which can lose unsynced data, fill up, corrupt bits and be slow. All
+// processes share it, unless the state is kept in Kafka. Each machine then sees only the names that begin with its own.
 import Glibc
 import Model
 import SnapshotStore
@@ -36,6 +37,8 @@ final class SimulatedDisk: @unchecked Sendable {
     private var syncedNames: [String: File] = [:]
     private var changes: [DirectoryChange] = []
     private var handles: [Int32: Handle] = [:]
+    private var machinesByInstance: [String: String] = [:]
+    private var machineCount = 0
     private var lastHandle: Int32 = 1_000
     /// The chunks of each loaded snapshot of a batch 1, by its chain. The audit of a rebuilt shard may begin with one.
     var firstStates: [Digest: [[UInt8]]] = [:]
@@ -60,6 +63,23 @@ final class SimulatedDisk: @unchecked Sendable {
 
     /// The names of all files, sorted.
     var listing: [String] { names.keys.sorted() }
+
+    /// The machines that have a disk, each as the prefix of its files' names.
+    var machines: [String] { world.options.copies == nil ? [""] : machinesByInstance.values.sorted() }
+
+    func machine(of instance: String) -> String {
+        if world.options.copies == nil { return "" }
+        if let machine = machinesByInstance[instance] { return machine }
+        machineCount += 1
+        machinesByInstance[instance] = "m\(machineCount)/"
+        return "m\(machineCount)/"
+    }
+
+    /// Loses an instance's disk for good, so that its next process starts on an empty one.
+    func replaceMachine(of instance: String) {
+        guard let machine = machinesByInstance.removeValue(forKey: instance) else { return }
+        for name in listing where name.hasPrefix(machine) { (names[name], syncedNames[name]) = (nil, nil) }
+    }
 
     func isFolder(_ descriptor: Int32) -> Bool { handles[descriptor].map { $0.file == nil } ?? false }
 
@@ -161,9 +181,10 @@ final class SimulatedDisk: @unchecked Sendable {
     // MARK: System calls
 
     /// Returns the simulated system calls for `process`.
-    func calls(_ process: SimulatedProcess) -> FileCalls {
+    func calls(_ process: SimulatedProcess, on machine: String? = nil) -> FileCalls {
+        let machine = machine ?? self.machine(of: process.instance)
         var calls = FileCalls()
-        let name: @Sendable (String) -> String = { path in String(path.dropFirst(SimulatedDisk.folder.count + 1)) }
+        let name: @Sendable (String) -> String = { machine + $0.dropFirst(SimulatedDisk.folder.count + 1) }
         calls.makeFolder = { _ in SimulatedDisk.fail(EEXIST) }
         calls.checkFolder = { _ in 0 }
         calls.advise = { _, _ in }
@@ -204,7 +225,9 @@ final class SimulatedDisk: @unchecked Sendable {
             change(.remove(name(path)))
             return 0
         }
-        calls.names = { [self, unowned process] _ in enter(process) ? listing : nil }
+        calls.names = { [self, unowned process] _ in
+            enter(process) ? listing.filter { $0.hasPrefix(machine) }.map { String($0.dropFirst(machine.count)) } : nil
+        }
         return calls
     }
 

@@ -120,6 +120,15 @@ final class SimulatedGroup: @unchecked Sendable {
         for member in members where member.client === client { member.client = nil }
     }
 
+    /// Handles LeaveGroup, which does nothing if another process has taken the member's name.
+    func leave(_ instance: String, _ id: Int) {
+        guard member(instance)?.id == id else { return }
+        scheduler.trace.record(scheduler.now, "\(name): \(instance) leaves")
+        members.removeAll { $0.instance == instance }
+        startRebalance()
+        finishIfAllJoined()
+    }
+
     /// Restarts all session timeouts, as a coordinator does when it comes back up.
     func renewSessions() { for member in members { member.lastSeenAt = scheduler.now } }
 

@@ -25,6 +25,7 @@ enum SimulatedIntake {
             topics: options.sources.map(\.topic).filter { $0 != World.outputs.requests },
             holdsActions: world.options.waitsForOrders)
         options.watch.hasSpool = version.clockMode == .wall
+        options.leavesGroup = world.options.copies != nil
         options.usesWallClock = version.clockMode == .wall
         options.commitMilliseconds = world.options.bounds.commitMilliseconds
         return IntakeStage(

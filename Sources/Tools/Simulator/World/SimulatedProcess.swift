@@ -54,6 +54,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// The fitted churn models that have been published. `fitWatcher` reads them from Kafka.
     private let fits = FitCatalog()
     private var fitWatcher: FitWatcher?
+    private var copier: TopicCopier?
     private var endedCount = 0
     private var observer: TraceObserver
     private var storedLink: NetworkLink?
@@ -116,9 +117,10 @@ final class SimulatedProcess: @unchecked Sendable {
         return source
     }
 
-    func makeStorage() -> FileSnapshotStorage {
+    func makeStorage(on machine: String? = nil) -> FileSnapshotStorage {
         let disk: SimulatedDisk = world.disk
-        let calls = world.mutation?.calls(disk.calls(self), disk) ?? disk.calls(self)
+        let real = disk.calls(self, on: machine)
+        let calls = world.mutation?.calls(real, disk) ?? real
         do throws(SnapshotFailure) {
             return try FileSnapshotStorage(
                 folder: SimulatedDisk.folder, instance: instance, writer: name, calls: calls,
@@ -131,10 +133,11 @@ final class SimulatedProcess: @unchecked Sendable {
         var mutated: any SnapshotStorage = world.mutation?.storage(storage, world) ?? storage
         mutated = SlowSnapshotStorage(mutated, world, self)
         let housekeeper = SimulatedHousekeeper(world, self, storage: storage)
+        copier = startCopier(storage, observer)
         for number in 0..<world.options.workers {
-            let worker = Worker(
-                options(number),
-                ports(number, mutated, world.mutation?.housekeeper(housekeeper, world, self) ?? housekeeper))
+            var ports = ports(number, mutated, world.mutation?.housekeeper(housekeeper, world, self) ?? housekeeper)
+            (ports.copies, ports.copier) = (copies, copier)
+            let worker = Worker(options(number), ports)
             workers.append(worker)
             world.scheduler.start("\(name) worker \(number)", self) { [unowned self] in
                 worker.run()
@@ -178,6 +181,7 @@ final class SimulatedProcess: @unchecked Sendable {
             version: world.versions[version], emitFrom: options.emitFrom, snapshotInterval: options.snapshotEvery,
             snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
+        workerOptions.leavesGroup = options.copies != nil
         workerOptions.editing = world.editPublisher.rules(version)
         if world.mutation == .holdoutByShardCount && world.statistics.restores > 0 {
             for index in workerOptions.version.playbooks.indices {
@@ -220,6 +224,7 @@ final class SimulatedProcess: @unchecked Sendable {
         guard endedCount == workers.count + (intake == nil ? 0 : 1) else { return }
         unreportedEndings = workers.compactMap(\.ending) + [intake?.ending].compactMap { $0 }
         isDead = true
+        copier?.requestStop()
         world.disk.closeFiles(self)
         world.scheduler.after(0) { [self] in reportExit() }
     }
@@ -258,6 +263,7 @@ final class SimulatedProcess: @unchecked Sendable {
         isPaused = false
         pausedFibers = []
         requestStop()
+        copier?.requestStop()
         world.disk.closeFiles(self)
         world.scheduler.after(0) { [self] in world.scheduler.unwind(self) }
     }
@@ -265,7 +271,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Breaks the reference cycles at the end of a run.
     func dispose() {
         workers = []
-        fitWatcher = nil
+        (fitWatcher, copier) = (nil, nil)
         (intake, watermarkReader, followers) = (nil, nil, [])
         fibers = []
         pausedFibers = []
@@ -306,6 +312,8 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .snapshotUnusable(let shard, let reason): "shard \(shard): a snapshot cannot be used: \(reason)"
         case .snapshotFailed(let shard, let reason): "shard \(shard): a snapshot failed: \(reason)"
         case .snapshotWritten(let shard, let batch, _, _): "shard \(shard): wrote a snapshot of batch \(batch)"
+        case .snapshotCopied(let shard, let batch, _, _): "shard \(shard): copied the snapshot of batch \(batch)"
+        case .snapshotCopyFailed(let shard, let reason): "shard \(shard): a copy failed: \(reason)"
         case .hangingTransactions(let partitions): "aborts possibly hanging transactions in \(partitions)"
         case .connection(let problem): problem ?? "the brokers are reachable again"
         case .reset(let reason, _): "starts a new session: \(reason)"
@@ -335,6 +343,7 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .newGenesis: "a new genesis"
         case .genesis: "its genesis"
         case .snapshot(let batch): "the snapshot of batch \(batch)"
+        case .copy(let batch): "the copy of batch \(batch)"
         case .memory(let batch): "memory, batch \(batch)"
         }
     }

@@ -213,6 +213,11 @@ final class SimulatedSource: RecordSource, @unchecked Sendable {
         }
     }
 
+    func leave() {
+        close()
+        _ = try? process.request("leave") { [group, instance, member] in member.map { group?.leave(instance, $0) } }
+    }
+
     func close() {
         if isClosed { return }
         isClosed = true

@@ -12,11 +12,16 @@ public struct Statistics: Sendable {
     public var kills = 0
     public var resets = 0
     public var fromSnapshot = 0
+    public var fromCopy = 0
     public var fromGenesis = 0
     public var fromMemory = 0
     public var replayedBatches = 0
     public var snapshots = 0
     public var unusableSnapshots = 0
+    public var copies = 0
+    public var lostDisks = 0
+    /// The number of times that old copies were deleted from Kafka.
+    public var trimmedCopies = 0
     public var rebuilds = 0
     public var refusals = 0
     public var restores = 0
@@ -75,10 +80,12 @@ public struct Statistics: Sendable {
             case .newGenesis: break
             case .genesis: fromGenesis += 1
             case .snapshot: fromSnapshot += 1
+            case .copy: fromCopy += 1
             case .memory: fromMemory += 1
             }
         case .rebuilt: rebuilds += 1
         case .snapshotWritten: snapshots += 1
+        case .snapshotCopied: copies += 1
         case .snapshotUnusable, .snapshotFailed: unusableSnapshots += 1
         case .clockJumped: clockJumps += 1
         case .versionInstalled: versions += 1
@@ -98,7 +105,7 @@ public struct Statistics: Sendable {
             \.intakeWaits,
             \.sourcesLost, \.outages, \.filesWhileTimeStands,
             \.followerQueries,
-            \.droppedShards, \.waivedRuns,
+            \.droppedShards, \.waivedRuns, \.fromCopy, \.copies, \.lostDisks, \.trimmedCopies,
         ]
         return counters + IdentitySituation.allCases.indices.map { index in \Statistics.situations[index] }
             + Waiver.allCases.indices.map { index in \Statistics.waivers[index] }
@@ -126,6 +133,7 @@ public struct Statistics: Sendable {
             "\(milliseconds / 1_000) s of simulated time in \(steps) steps; \(records) records, \(batches) batches, \(events) events, "
             + "\(deadLetters) dead letters; \(kills) kills, \(resets) resets; recovered \(fromSnapshot) times from a snapshot, \(fromGenesis) from the "
             + "genesis, \(fromMemory) from memory, \(replayedBatches) batches replayed; \(snapshots) snapshots written, \(unusableSnapshots) lost or unusable; "
+            + "\(copies) copies in Kafka, trimmed \(trimmedCopies) times and recovered from \(fromCopy) times; \(lostDisks) disks lost; "
             + "the intake started \(intakes) times, waited \(intakeWaits) times and skipped lost records \(sourcesLost) times; "
             + "\(merges) merges, \(erasures) erasures; "
             + "followers were queried \(followerQueries) times and dropped \(droppedShards) shards; \(versions) rules versions, \(fits) fits, \(edits) edits, \(undos) undos, "

@@ -91,6 +91,7 @@ final class World: @unchecked Sendable {
         }
         cluster.create(World.outputs.versions, partitions: 1)
         if options.hasProfiles { cluster.create(World.outputs.profiles, partitions: options.shards) }
+        if options.copies != nil { cluster.create(World.outputs.snapshots, partitions: options.shards) }
         cluster.messageBytes = options.messageBytes
         cluster.deadLetterTopic = World.outputs.deadLetters
         cluster.transactionMilliseconds = options.transactionMilliseconds
@@ -118,6 +119,7 @@ final class World: @unchecked Sendable {
             (sharded, single) = (sharded + [topics.relay], single + [topics.erased, topics.requests])
         }
         if options.hasProfiles { sharded.append(topics.profiles) }
+        if options.copies != nil { sharded.append(topics.snapshots) }
         return sharded.map { ($0, options.shards) } + single.map { ($0, 1) }
     }
 

@@ -1,0 +1,31 @@
+// Answers small questions about a partition without reading all of it.
+import Codec
+
+extension LogReader {
+    /// Returns the last committed record of a shard's journal, or nil if it has none.
+    package func lastJournalRecord(in journal: TopicPartition) throws(TransportFailure) -> JournalRecord? {
+        let (first, end) = try range(of: journal)
+        var (last, unread, step): (JournalRecord?, Int64, Int64) = (nil, end, 16)
+        // Markers and aborted records take up offsets too.
+        while last == nil && unread > first {
+            let from = max(first, unread - step)
+            try readSkippingDeleted(journal, from: from, end: unread, progress: {}) {
+                last = $0.value.flatMap { JournalRecord($0) } ?? last
+            }
+            (unread, step) = (from, 4 * step)
+        }
+        return last
+    }
+
+    /// Returns true if there is a committed record in `from..<end`.
+    func hasRecord(in partition: TopicPartition, from: Int64, end: Int64) throws(TransportFailure) -> Bool {
+        var isFound = false
+        do throws(TransportFailure) {
+            try readSkippingDeleted(partition, from: from, end: end, progress: {}) { _ throws(TransportFailure) in
+                isFound = true
+                throw .abort("one record is enough")
+            }
+        } catch { if !isFound { throw error } }
+        return isFound
+    }
+}

@@ -1,0 +1,74 @@
+// Watches the shards and the intake of other instances, on a thread of its own, so that the health shows those that
+// nobody serves. It asks the brokers nothing while this instance runs everything itself.
+import Feed
+import Model
+import Reporting
+import Synchronization
+import Threads
+import Worker
+
+final class ShardWatch: Sendable {
+    private let latest = Mutex(UnservedShards.Finding())
+    private let thread = FeedThread()
+
+    private static let intervalMilliseconds: Int64 = 1_000
+
+    var finding: UnservedShards.Finding { latest.withLock { $0 } }
+
+    /// `inputs` are the topics that the shards read.
+    func start(_ environment: Service.Environment, inputs: [String], _ workers: [Worker], _ intake: IntakeStage?) {
+        thread.start("shard-watch") { [self] in
+            var watch: (unserved: UnservedShards, reader: any TopicReader)?
+            thread.repeatUntilStopped(pause: Self.intervalMilliseconds) {
+                let statuses = workers.map(\.status)
+                let own = Set(statuses.flatMap(\.shards).map(\.index))
+                let others = (0..<environment.partitions).filter { !own.contains($0) }
+                let watchesIntake = intake.map { Self.isWatching($0.status) && $0.status.intake?.isLocal != true }
+                guard statuses.allSatisfy(Self.isWatching), !others.isEmpty || watchesIntake == true else {
+                    watch = nil
+                    return latest.withLock { $0 = UnservedShards.Finding() }
+                }
+                do throws(TransportFailure) {
+                    if watch == nil {
+                        let reader = try environment.client.reader("shard-watch", endsAtLastStableOffset: true)
+                        watch = (UnservedShards(environment.outputs, inputs: inputs), reader)
+                    }
+                    guard case (var unserved, let reader)? = watch else { return }
+                    reader.serveCallbacks()
+                    let finding = try unserved.check(
+                        others, watchesIntake: watchesIntake == true, at: TrustedClock.monotonic(), reader)
+                    watch = (unserved, reader)
+                    latest.withLock { $0 = finding }
+                } catch {
+                    // The workers use the same brokers, and log their failures.
+                    watch = nil
+                }
+            }
+        }
+    }
+
+    /// A rebalance counts, because it waits for a dead member. A recovery or an outage does not, because the readiness
+    /// then says why nothing is served.
+    private static func isWatching(_ status: WorkerStatus) -> Bool {
+        (status.phase == .running || status.phase == .joining) && status.connectionProblem == nil
+    }
+
+    func stop() { thread.requestStop() }
+}
+
+extension UnservedShards.Finding {
+    /// Says what is not served, without a capital letter or a full stop. Nil if everything is.
+    var text: String? {
+        let list = shards.map { String($0) }.joined(separator: ", ")
+        let parts = (shards.isEmpty ? [] : [(shards.count == 1 ? "shard " : "shards ") + list])
+        if isEmpty { return nil }
+        return "nobody serves " + (parts + (lacksIntake ? ["the intake"] : [])).joined(separator: " and ")
+    }
+
+    var problems: [HealthProblem] {
+        let remedy =
+            "see 'rfmd status' on the other instances: what a dead one had moves after session.timeout.ms, "
+            + "but not what a stuck one has"
+        return text.map { [HealthProblem(.shardsUnserved, $0, remedy: remedy)] } ?? []
+    }
+}
