@@ -66,17 +66,10 @@ extension TransportTests {
             var places: [StorageLocation]
         }
 
-        /// Starts a broker that deletes and compacts segments almost immediately. Returns the broker and its data
-        /// folder.
-        private func startBrokerWithFastCleanup() throws -> (TestCluster, String) {
-            let names = ["retention.check.interval", "cleaner.backoff", "initial.task.delay", "segment.delete.delay"]
-            let cluster = try TestCluster(brokers: 1, settings: names.map { ("log.\($0).ms", "500") })
-            try cluster.start()
-            return (cluster, cluster.dataFolder(0))
-        }
-
         @Test(.needsKafka) func anErasedIDIsRemovedFromEveryStore() throws {
-            let (cluster, data) = try startBrokerWithFastCleanup()
+            let cluster = try TestCluster(brokers: 1, settings: TestCluster.fastCleanup)
+            try cluster.start()
+            let data = cluster.dataFolder(0)
             let (ports, folder) = (try [reservePort(), reservePort()], try TemporaryFolder())
             let url = try folder.write("http://127.0.0.1:\(ports[0])/hook", to: "url")
             let secret = try folder.write(MockReceivers.secret, to: "secret")

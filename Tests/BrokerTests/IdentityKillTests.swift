@@ -23,82 +23,22 @@ extension TransportTests {
             }
         }
 
-        private func object(_ text: String) throws -> [String: Any] {
-            try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
-        }
-
-        private func awaitOpenMerges(_ count: Int, _ fixture: DaemonFixture, _ daemon: DaemonProcess) throws {
-            try fixture.awaitDrained(daemon, group: "\(fixture.group)-intake", inputs: fixture.inputs)
-            let reader = try fixture.brokers.reader()
-            defer { reader.close() }
-            try wait(for: "\(count) open merges", context: String(daemon.log.suffix(4_000))) {
-                try AliasTable(IntakeStateSearch.aliases(in: fixture.outputs.intake, reader)).openMerges.count == count
-            }
-        }
-
-        private func awaitSettled(_ fixture: DaemonFixture, _ daemon: DaemonProcess) throws {
-            try awaitOpenMerges(0, fixture, daemon)
-            try fixture.awaitDrained(daemon, inputs: [fixture.outputs.events])
-        }
-
-        /// Returns the rungs (segments), order count and spend of every customer.
-        private func states(_ audit: Audit) -> [String] {
-            audit.engines.values.flatMap { engine -> [String] in
-                let reader = CustomerReader(engine)
-                return (0..<reader.customerCount).map { ordinal in
-                    reader.withCustomer(ordinal) {
-                        "\(String(decoding: $0.id, as: UTF8.self)) \($0.rungs) \($0.ordersTotal) \($0.spendTotal)"
-                    }
-                }
-            }
-        }
-
-        private func lines(_ name: String, _ folder: TemporaryFolder) throws -> [String] {
-            try String(contentsOf: folder.url(name), encoding: .utf8).split(separator: "\n").map(String.init)
-        }
-
         private func summaries(_ states: [[String: Any]], _ keys: [String]) -> Set<String> {
             Set(states.map { state in (["customer_id"] + keys).map { "\(state[$0] ?? "-")" }.joined(separator: " ") })
         }
 
-        private func awaitProfilesOfOracle(_ fixture: DaemonFixture, _ folder: TemporaryFolder) throws {
+        private func awaitProfilesOfOracle(_ fixture: DaemonFixture, _ oracle: OracleMerges) throws {
             let keys = ["tier", "lifecycle", "reach", "orders_total", "spend_total"]
-            try fixture.awaitProfiles(summaries(lines("state.ndjson", folder).map(object), keys), keys)
-        }
-
-        /// Returns a random workload and its settings, and leaves the oracle's results in `folder`.
-        private func workload(_ seed: UInt64, _ folder: TemporaryFolder) throws -> ([NewRecord], [String]) {
-            // The script checks the state file from `rfmd replay` against the oracle, and fails if they differ.
-            let script = try Command.run(
-                "python3",
-                [
-                    Repository.root.appendingPathComponent("Tests/Oracle/compare_identity.py").path, "--binary",
-                    try Repository.binary(), "--seed",
-                    "\(seed)", "--for-daemon", "2000",
-                    "--keep",
-                    folder.url.path,
-                ])
-            try #require(script.status == 0, "\(script.errorText)")
-            let records = try zip(lines("events.ndjson", folder), lines("timestamps.txt", folder)).map {
-                NewRecord(key: nil, value: Array($0.utf8), timestamp: Int64($1))
-            }
-            let given = try object(lines("rfmd.yaml", folder).joined())
-            let settings = try ["money", "attributes", "dimensions", "actions", "ladders", "identity", "erasure"].map {
-                key in
-                let json = try JSONSerialization.data(withJSONObject: given[key] ?? [String]())
-                return "\(key): \(String(decoding: json, as: UTF8.self))"
-            }
-            return (records, settings)
+            try fixture.awaitProfiles(summaries(oracle.lines("state.ndjson").map(jsonObject), keys), keys)
         }
 
         @Test(arguments: Transport.preferring(.kafka))
         func killsLoseNoOrderAndRepeatNoMerge(on transport: Transport) throws {
             var random = TestRandom("killsLoseNoOrderAndRepeatNoMerge")
-            let (fixture, folder) = (
-                try DaemonFixture("merges", on: transport, ladders: ["reach"]), try TemporaryFolder()
-            )
+            let fixture = try DaemonFixture("merges", on: transport, ladders: ["reach"])
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
-            let (records, settings) = try workload(random.seed, folder)
+            let oracle = try OracleMerges(seed: random.seed)
+            let (records, settings) = (oracle.records, oracle.settings)
             let sharing = fixture.sharing
             func start(_ index: Int) throws -> DaemonProcess {
                 try DaemonProcess(yaml(fixture, sharing.instances[index], settings + [sharing.setting])).awaitReady()
@@ -120,33 +60,11 @@ extension TransportTests {
                 try daemons[victim].kill9()
                 daemons[victim] = try start(victim)
             }
-            try awaitSettled(fixture, daemons[0])
-            try awaitProfilesOfOracle(fixture, folder)
+            try fixture.awaitSettled(daemons[0])
+            try awaitProfilesOfOracle(fixture, oracle)
             for daemon in daemons { try daemon.stop() }
 
-            var auditor = Auditor(fixture, inputs: [fixture.outputs.events])
-            auditor.ignoresDeadLettersOf = fixture.inputs
-            let audit = try auditor.run(collector)
-            #expect(audit.engines.values.allSatisfy { $0.suspendedCount == 0 })
-            let expected = try lines("state.ndjson", folder).map { line in
-                let state = try object(line)
-                let rungs = ["tier", "lifecycle", "reach"].map { state[$0] as? String ?? "" }
-                let spend = Int((state["spend_total"] as? String ?? "").filter { $0 != "." }) ?? -1
-                return
-                    "\(state["customer_id"] as? String ?? "") \(rungs) \(state["orders_total"] as? Int ?? -1) \(spend)"
-            }
-            #expect(expected.count > 50)
-            #expect(Set(states(audit)).symmetricDifference(expected).sorted() == [], "seed \(random.seed)")
-            #expect(states(audit).count == expected.count)
-            let departures = try fixture.read(fixture.outputs.identity).map { record in
-                let event = try object(record.valueText)
-                let data = try #require(event["data"] as? [String: Any])
-                return [event["type"], data["customer_id"], data["into"]].map { $0 as? String ?? "-" }.joined(
-                    separator: " ")
-            }
-            #expect(departures.count > 100)
-            let differences = Array(try departures.sorted().difference(from: lines("departures.txt", folder).sorted()))
-            #expect(differences.isEmpty, "seed \(random.seed): \(differences)")
+            try oracle.check(fixture, collector)
         }
 
         /// A third of the records is in the backup, a third is published after it, and a third arrives in the outage.
@@ -157,7 +75,8 @@ extension TransportTests {
             )
             (fixture.hasIdentity, fixture.hasErasure) = (true, true)
             fixture.hasProfiles = true
-            let (records, settings) = try workload(9, folder)
+            let oracle = try OracleMerges(seed: 9)
+            let (records, settings) = (oracle.records, oracle.settings)
             let addresses = try [reservePort(), reservePort()].map { "127.0.0.1:\($0)" }
             let services = """
                 http: { listen: "\(addresses[0])" }
@@ -186,7 +105,7 @@ extension TransportTests {
             for third in 0...1 {
                 if third == 1 { try rfmd("backup", file) }
                 try send(third: third)
-                try awaitSettled(fixture, daemon)
+                try fixture.awaitSettled(daemon)
             }
             try daemon.stop()
             try send(third: 2)
@@ -200,7 +119,7 @@ extension TransportTests {
             daemon = try DaemonProcess(yaml, fault: .init(action: .shiftClock, point: "clock", milliseconds: -240_000))
             let cockpit = try DaemonProcess(yaml, subcommand: "cockpit")
             try daemon.awaitStatus(transport == .log ? "; catching up, " : "(2 catching up)")
-            try awaitSettled(fixture, daemon)
+            try fixture.awaitSettled(daemon)
             try awaitReadiness("restore", daemon)
             try daemon.kill9()
             daemon = try DaemonProcess(yaml)
@@ -208,23 +127,23 @@ extension TransportTests {
             try daemon.kill9()
             daemon = try DaemonProcess(yaml)
             try awaitReadiness("check passed", daemon)
-            try awaitProfilesOfOracle(fixture, folder)
+            try awaitProfilesOfOracle(fixture, oracle)
             for process in [cockpit, daemon] { try process.stop() }
 
             try rfmd("backup", file)
             let ladders = ["tier", "lifecycle", "reach"]
             let (expected, keys) = (
-                try lines("state.ndjson", folder).map(object), ladders + ["orders_total", "spend_total"]
+                try oracle.lines("state.ndjson").map(jsonObject), ladders + ["orders_total", "spend_total"]
             )
             let found = try rfmd("query", "--state", file, "--json").split(separator: "\n").map {
-                try object(String($0))
+                try jsonObject(String($0))
             }
             let wrong = summaries(found, keys).symmetricDifference(summaries(expected, keys)).sorted()
             #expect(!expected.isEmpty && wrong == [], "\(wrong)")
             let (folded, departures) = try fold(fixture.events())
             let stale = summaries(folded, ladders).symmetricDifference(summaries(found, ladders)).sorted()
             #expect(stale == [])
-            let differences = Array(try departures.sorted().difference(from: lines("departures.txt", folder).sorted()))
+            let differences = Array(try departures.sorted().difference(from: oracle.lines("departures.txt").sorted()))
             #expect(differences.isEmpty, "\(differences)")
         }
 
@@ -233,7 +152,7 @@ extension TransportTests {
         private func fold(_ records: [StoredRecord]) throws -> (customers: [[String: Any]], departures: [String]) {
             var geneses: [Substring: Int64] = [:]
             let events = try records.map { record in
-                let event = try object(record.valueText)
+                let event = try jsonObject(record.valueText)
                 let id = try #require(event["id"] as? String).split(separator: "-")
                 geneses[id[0]] = geneses[id[0]] ?? record.timestamp
                 return (event, order: (geneses[id[0]] ?? 0, Int(id[2]) ?? 0, Int(id[3]) ?? 0))
@@ -274,7 +193,7 @@ extension TransportTests {
             for daemon in daemons { try daemon.awaitCurrentStatus("running; 1 shard, ") }
             let names = (0..<24).map { "c\($0)" }
             try send(names.map { purchase($0, "first-\($0)", "20.00", "2025-01-01T00:00:00Z") })
-            try awaitSettled(fixture, daemons[0])
+            try fixture.awaitSettled(daemons[0])
             // The range assignor gives the first instance both shard 0 and the intake, which routes records to shards.
             // Killing the second instance therefore stops only shard 1.
             let mapped = try fixture.read(fixture.outputs.events)
@@ -289,12 +208,12 @@ extension TransportTests {
                 #"{"type":"merge","customer_id":"\#(old)","into":"\#(onLiveShard[0])","occurred_at":"2025-01-09T01:00:00Z"}"#,
                 click(onLiveShard[1], "k1", "2025-01-15T00:00:00Z"),
             ])
-            try awaitOpenMerges(1, fixture, daemons[0])
+            try fixture.awaitOpenMerges(1, daemons[0])
             try wait(for: "a warning for another customer on shard 0", context: daemons[0].log) {
                 try warned().contains(onLiveShard[2])
             }
             daemons[1] = try start("two")
-            try awaitSettled(fixture, daemons[0])
+            try fixture.awaitSettled(daemons[0])
             #expect(try !warned().contains(onLiveShard[0]))
 
             try send([click(onLiveShard[1], "k2", "2025-01-20T00:00:00Z")])
@@ -315,7 +234,7 @@ extension TransportTests {
             func send(_ values: [String]) throws {
                 let records = values.map { NewRecord(key: nil, value: Array($0.utf8)) }
                 try fixture.producer().send(records, to: fixture.inputs[0], partition: 0)
-                try awaitSettled(fixture, daemon)
+                try fixture.awaitSettled(daemon)
             }
             func update(_ customer: String) -> String {
                 #"{"type":"order","event_id":"e","order_id":"o","customer_id":"\#(customer)","amount":"5","#
@@ -332,7 +251,7 @@ extension TransportTests {
             ])
             try daemon.stop()
             let audit = try Auditor(fixture, inputs: [fixture.outputs.events]).run(collector)
-            let buyers = states(audit).filter { !$0.hasSuffix(" 0 0") }
+            let buyers = audit.states.filter { !$0.hasSuffix(" 0 0") }
             #expect(buyers.map { $0.hasPrefix("\(ids[1]) ") && $0.hasSuffix(" 1 500") } == [true], "\(buyers)")
             #expect(try fixture.read(fixture.outputs.events).count { $0.header("rfm-undated") != nil } == 3)
         }
@@ -354,11 +273,11 @@ extension TransportTests {
                 let daemon = try DaemonProcess(yaml(fixture, "one", [Self.identity])).awaitReady()
                 collector = try collector ?? JournalCollector(fixture)
                 try fixture.producer().send(values.map { NewRecord("c", $0) }, to: fixture.inputs[0])
-                try awaitSettled(fixture, daemon)
+                try fixture.awaitSettled(daemon)
                 try daemon.stop()
             }
             let audit = try Auditor(fixture, inputs: [fixture.outputs.events]).run(try #require(collector))
-            #expect(states(audit).map { $0.hasSuffix(" 1 3000") } == [true], "\(states(audit))")
+            #expect(audit.states.map { $0.hasSuffix(" 1 3000") } == [true], "\(audit.states)")
         }
 
         @Test(.prefersLog, arguments: KeyPartitioner.allCases)
@@ -381,7 +300,7 @@ extension TransportTests {
             fixture.hasIdentity = true
             let daemon = try fixture.startDaemon { $0.extraYAML += "\n\(Self.identity)" }.awaitReady()
             try send("second")
-            try awaitSettled(fixture, daemon)
+            try fixture.awaitSettled(daemon)
             try daemon.stop()
             let mapped = try fixture.read(fixture.outputs.events)
             #expect(mapped.count == names.count)
@@ -406,7 +325,7 @@ extension TransportTests {
             func run(_ settings: [String], _ record: String) throws {
                 let daemon = try DaemonProcess(yaml(fixture, "a", settings)).awaitReady()
                 try producer.send([NewRecord("c7", record)], to: fixture.inputs[0])
-                try awaitSettled(fixture, daemon)
+                try fixture.awaitSettled(daemon)
                 try daemon.stop()
             }
             try run([], purchase("c7", "o1", "20.00", "2025-01-01T00:00:00Z"))

@@ -147,6 +147,7 @@ def main() -> None:
     parser.add_argument("--oracle-only", action="store_true", help="check what the workloads reach, without rfmd")
     parser.add_argument("--no-merges", action="store_true", help="use plain events, without identity and erasure")
     parser.add_argument("--for-daemon", type=int, metavar="STEPS", help="prepare a test of the daemon; needs --keep")
+    parser.add_argument("--visitors", action="store_true", help="keep visitors, for longer than the workload lasts")
     arguments = parser.parse_args()
     if arguments.for_daemon and not arguments.keep:
         parser.error("--for-daemon needs --keep")
@@ -156,6 +157,8 @@ def main() -> None:
     for seed in range(arguments.seed, arguments.seed + arguments.seeds):
         workload = IdentityWorkload(seed, arguments.for_daemon or 400, for_daemon=bool(arguments.for_daemon),
                                     merges=not arguments.no_merges)
+        if arguments.visitors:
+            workload.given["visitors"] = {"keep": "365d"}
         oracle = run_oracle(workload)
         reached += oracle.reached
         if not arguments.oracle_only:

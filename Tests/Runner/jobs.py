@@ -46,12 +46,12 @@ BROKER, TRANSPORT = "BrokerTests.BrokerTests", "BrokerTests.TransportTests"
 PART_OF = {
     BROKER: "kafka", TRANSPORT: "log", "OracleTests": "oracle", "SimulatorTests": "simulator", "ServeTests": "serve",
 }
-ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos", "WallClockTime"}
+ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos", "WallClockTime", "EmptyDiskKills"}
 # These start first, so that the jobs end together. Add what the table shows to be slow.
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport",
     "ContactLedgerRecovery", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial",
-    "Repairs", "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract", "ServeTests",
+    "Failover", "Repairs", "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract", "ServeTests",
     "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
 SEEDS = 5_000

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import random
+import shutil
 import threading
 import time
 from collections.abc import Iterator
@@ -63,8 +64,20 @@ def kill_each(site: Installation, shop: Shop, once_each: bool) -> None:
             strike(site, name, 0)
 
 
+def empty_the_disk(site: Installation, shop: Shop) -> None:
+    """Erasure has trimmed the events by now, so only the copies in Kafka can bring the customers back."""
+    site.report.begin("The daemon returns with an empty disk")
+    with trading(shop, orders=1, every=0.03):
+        site.services["daemon"].crash()
+        shutil.rmtree(site.path("snapshots", "folder"))
+        site.services["daemon"].start()
+        site.await_readiness("daemon", "")
+
+
 def start_second_daemon(site: Installation) -> None:
-    site.write(site.settings | {"instance": "second", "http": {"listen": site.address("second")}}, "second.yaml")
+    own = {"instance": "second", "http": {"listen": site.address("second")}}
+    own["snapshots"] = site.settings["snapshots"] | {"folder": "second-snapshots"}
+    site.write(site.settings | own, "second.yaml")
     site.spawn("second", "rfmd run --config second.yaml")
     site.settle()
 

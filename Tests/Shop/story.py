@@ -37,7 +37,7 @@ from processes import request
 from report import Report
 from served_installation import ServedInstallation
 from shop import Shop
-from storm import kill_each, storm
+from storm import empty_the_disk, kill_each, storm
 from upload import upload
 from webhooks import Webhooks
 from woo_installation import WooInstallation
@@ -233,6 +233,8 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         storm(site, shop)
     else:
         kill_each(site, shop, once_each=options.brief)
+    if not site.is_served:
+        empty_the_disk(site, shop)
     audit(*DAILY_WORK)
     if options.brief:
         disasters.back_up_and_trade_on(site, shop, audit, second)

@@ -56,7 +56,7 @@ final class DaemonFixture {
         (topics.actions, topics.trials) = ("\(name).actions", "\(name).trials")
         (topics.identity, topics.requests) = ("\(name).identity", "\(name).requests")
         (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
-        topics.profiles = "\(name).profiles"
+        (topics.profiles, topics.snapshots) = ("\(name).profiles", "\(name).snapshots")
         return topics
     }
     /// True if the test's rules delay downgrades with a grace period. The pending-downgrades topic then counts as an
@@ -69,6 +69,8 @@ final class DaemonFixture {
     /// Adds the topic names that the `erasure` setting needs. The test must still enable the feature itself.
     var hasErasure = false
     var hasProfiles = false
+    /// Adds the name of the topic for the copies of snapshots. `Options.snapshotsInKafka` turns them on.
+    var hasCopies = false
     var eventTopics: [String] {
         outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
             + (hasTags ? [outputs.tags] : []) + (hasPlaybooks ? [outputs.actions, outputs.trials] : [])
@@ -109,6 +111,8 @@ final class DaemonFixture {
         var emitFrom: String? = "earliest"
         var snapshotEvery = "1s"
         var snapshotsKept = 2
+        var snapshotFolder: String?
+        var snapshotsInKafka = false
         /// Additional YAML, such as ladders and warnings.
         var extraYAML = ""
         var inputYAML: String?
@@ -128,6 +132,7 @@ final class DaemonFixture {
         if hasIdentity { optional["relay"] = outputs.relay }
         if hasErasure { optional["erased"] = outputs.erased }
         if hasProfiles { optional["profiles"] = outputs.profiles }
+        if hasCopies { optional["snapshots"] = outputs.snapshots }
         let topics = [
             "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,
             "warnings": outputs.warnings, "events": outputs.events, "intake": outputs.intake,
@@ -145,7 +150,7 @@ final class DaemonFixture {
             time: { clock: \(options.clock) }
             preset: \(options.preset)
             outputs: { \(hasProfiles ? "profiles: true, " : "")topics: { \(topics.sorted { $0.key < $1.key }.map { "\($0.key): \($0.value)" }.joined(separator: ", ")) } }
-            snapshots: { folder: \(folder.url.path), every: \(options.snapshotEvery), keep: \(options.snapshotsKept) }
+            snapshots: { folder: \(options.snapshotFolder ?? folder.url.path), every: \(options.snapshotEvery), keep: \(options.snapshotsKept)\(options.snapshotsInKafka ? ", in_kafka: true" : "") }
             \(options.emitFrom.map { "emit_from: \($0)" } ?? "")
             \(options.extraYAML)
 

@@ -56,6 +56,12 @@ final class TestCluster: @unchecked Sendable {
 
     var saslBootstrap: String { "127.0.0.1:\(saslPort)" }
 
+    /// Settings with which brokers delete and compact segments almost immediately.
+    static let fastCleanup = [
+        "retention.check.interval", "cleaner.backoff", "initial.task.delay", "segment.delete.delay",
+    ]
+    .map { ("log.\($0).ms", "500") }
+
     init(brokers count: Int, network: TestNetwork? = nil, password: String? = nil, settings: [(String, String)] = [])
         throws
     {
