@@ -427,7 +427,8 @@ package enum OptionTable {
             operands: "[BENCHMARK...]", operandCount: 0...10_000,
             operandChoices: [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup", "edit",
+                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup", "failover",
+                "edit",
             ]),
         CommandSpec("version", "print the version", group: .other),
         CommandSpec(

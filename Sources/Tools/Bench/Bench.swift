@@ -8,10 +8,10 @@ package struct Bench {
         case endToEnd = "end-to-end"
         /// `asked` runs the latency benchmark while querying a cockpit (rfmd's web UI and query API).
         case latency, asked
-        case visitors, backup, edit
+        case visitors, backup, failover, edit
 
         /// Whether the benchmark needs a Kafka broker.
-        package var needsBroker: Bool { [.endToEnd, .latency, .asked, .visitors, .backup].contains(self) }
+        package var needsBroker: Bool { [.endToEnd, .latency, .asked, .visitors, .backup, .failover].contains(self) }
     }
 
     private let customers: Int
@@ -66,6 +66,8 @@ package struct Bench {
         case .visitors:
             return try VisitorsBench(visitors: events, broker: try BenchBroker(bootstrap: bootstrap)).measure()
         case .backup: return try BackupBench(customers: customers, broker: BenchBroker(bootstrap: bootstrap)).measure()
+        case .failover:
+            return try FailoverBench(customers: customers, broker: BenchBroker(bootstrap: bootstrap)).measure()
         case .endToEnd:
             return try EndToEndBench(customers: customers, events: events, try BenchBroker(bootstrap: bootstrap))
                 .measure(adaptive: adaptive)

@@ -8,6 +8,12 @@ import Worker
 final class BenchDaemon {
     static let partitions = 4
 
+    /// One of several machines that keep their state in Kafka, and share no folder.
+    struct Host {
+        var instance: String
+        var folder: String
+    }
+
     let process: ChildProcess
     private let log: String
     let configuration: String
@@ -22,18 +28,23 @@ final class BenchDaemon {
     /// `adaptive` preset. Otherwise it uses `four-tier`. `extraYAML` is appended to the configuration.
     init(
         _ topic: String, as name: String? = nil, fit: WorkloadFit? = nil, extraYAML: String = "",
-        emitFrom: String = "earliest", properties: String = "", writesProfiles: Bool = false, _ broker: BenchBroker
+        emitFrom: String = "earliest", properties: String = "", writesProfiles: Bool = false, host: Host? = nil,
+        _ broker: BenchBroker
     ) throws(TextFailure) {
         let name = name ?? topic
-        configuration = "\(broker.folder.path)/\(name).yaml"
-        socket = "\(broker.folder.path)/\(name).socket"
+        let files = "\(broker.folder.path)/\(host?.folder ?? name)"
+        (configuration, socket, log) = (files + ".yaml", files + ".socket", files + ".log")
         try fit?.publish(to: "\(name).versions", group: name, broker)
         let preset = "preset: \(fit == nil ? "four-tier" : "adaptive")\nemit_from: \(emitFrom)\n"
         let kafka = "kafka: { bootstrap: \"\(broker.bootstrap)\", group: \(name), properties: { \(properties) } }\n"
+        let local = """
+            instance: \(host?.instance ?? "bench")
+            snapshots: { folder: \(files), in_kafka: \(host != nil) }
+            cockpit: { listen: "127.0.0.1:0", socket: "\(socket)" }
+
+            """
         try BenchBroker.write(
-            BenchDaemon.yaml(topic, name, broker, socket, writesProfiles) + kafka + preset + extraYAML,
-            to: configuration)
-        log = "\(broker.folder.path)/\(name).log"
+            BenchDaemon.yaml(topic, name, writesProfiles) + local + kafka + preset + extraYAML, to: configuration)
         unlink(log)
         process = try ChildProcess("/proc/self/exe", ["run", "--config", configuration], log: log)
         func watch(_ topic: String, _ group: String) throws(TextFailure) -> GroupOffsets {
@@ -111,21 +122,16 @@ final class BenchDaemon {
         }
     }
 
-    private static func yaml(_ topic: String, _ name: String, _ broker: BenchBroker, _ socket: String, _ profiles: Bool)
-        -> String
-    {
+    private static func yaml(_ topic: String, _ name: String, _ profiles: Bool) -> String {
         let outputs = [
             "tier", "lifecycle", "warnings", "downgrades", "tags", "dead_letters", "journal", "versions", "events",
-            "intake", "identity", "requests", "relay", "erased", "profiles",
+            "intake", "identity", "requests", "relay", "erased", "profiles", "snapshots",
         ]
         .map { "\($0): \(name).\($0)" }.joined(separator: ", ")
         return """
-            instance: bench
             inputs: [ { topic: \(topic) } ]
             time: { clock: event }
             outputs: { profiles: \(profiles), topics: { \(outputs) } }
-            snapshots: { folder: \(broker.folder.path)/\(name) }
-            cockpit: { listen: "127.0.0.1:0", socket: "\(socket)" }
 
             """
     }
