@@ -117,12 +117,23 @@ import Testing
 
     /// A record was not read before the move, and its slow producer stamped it too early. In the first seed, it is a link
     /// that seems to precede the return of its erased id. In the second, two orders seem to precede the erasure. In the
-    /// third, an order that links an erased id does, so the link is dropped.
-    @Test(arguments: [17_394_613_481_959, 13_199_744_366_243, 2_872_814_693_516] as [UInt64])
-    func anUnreadRecordFromASlowProducerSurvivesAMove(seed: UInt64) {
+    /// third, an order that links an erased id does, so the link is dropped. In the fourth, one order does, and the
+    /// test accepts no other violation than the loss of that order.
+    @Test(
+        arguments: [
+            (17_394_613_481_959, nil), (13_199_744_366_243, nil), (2_872_814_693_516, nil),
+            (
+                830_006_979,
+                "a2 ends with the orders [[1772409593746, 93010], [1772409599639, 19000], [1772409600865, 203060]] instead of "
+                    + "[[1772409591054, 20100], [1772409593746, 93010], [1772409599639, 19000], [1772409600865, 203060]]"
+            ),
+        ] as [(UInt64, String?)])
+    func anUnreadRecordFromASlowProducerSurvivesAMove(seed: UInt64, symptom: String?) {
         let outcome = Simulation.run(seed)
         withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure or a return") {
             #expect(outcome.passed, "\(outcome.violations)")
+        } when: {
+            symptom.map { outcome.violations == [$0] } ?? true
         }
     }
 
