@@ -20,6 +20,7 @@ private struct Shop {
     var window = "spend_total"
     var coupon = "BACK10"
     var audience: String?
+    var edition = Edition.current
 
     func rules(edit: Int = 0, without: Shop? = nil) throws -> Ruleset {
         let tier = LadderSource(
@@ -38,7 +39,7 @@ private struct Shop {
             zone: .utc, currencyExponent: 0, halfLives: [7 * day, 28 * day],
             tags: [.init(name: "quiet", rule: "recency >= \(silence)")],
             playbooks: (hasWarning ? [winBack] : []) + (runsSurvey ? [survey] : []) + oneOffs, mergesCustomers: true,
-            lastEdit: lastEdit)
+            edition: edition, lastEdit: lastEdit)
     }
 }
 
@@ -66,7 +67,9 @@ extension Engine {
     private let mistaken = Shop(gold: 100, silence: 600)
 
     /// 100 customers spend 110, 120, … 1,100 on day 0. On day 61, a manager changes three thresholds by mistake.
-    private func editedShop() throws -> Engine {
+    private func editedShop(edition: Edition = .current) throws -> Engine {
+        var (right, mistaken) = (right, mistaken)
+        (right.edition, mistaken.edition) = (edition, edition)
         let engine = Engine(rules: try right.rules(), hashKey: 0)
         for number in 0..<100 {
             Merging.event(.purchase, "c\(number)", "o", Int64(110 + 10 * number)).apply(to: engine)
@@ -174,6 +177,33 @@ extension Engine {
         #expect(events.map(\.summary) == ["tier gold -> member", "raised silent low", "entered quiet"])
         engine.join("c1", [])
         #expect(try engine.customer("c1", meets: "tier == 'gold' && !warned('silent')"))
+    }
+
+    /// The day and its hour of slack end while `c1` is suspended. The fourth edition restores them all the same.
+    @Test(arguments: [hour - 1, hour], [Edition.fourth, .current])
+    func aLateUndoDoesNotRestoreASuspendedCustomer(delay: Int64, edition: Edition) throws {
+        let engine = try editedShop(edition: edition)
+        engine.suspend("c1")
+        try engine.run(to: time(ofDay: 62) + delay)
+        let isRestored = delay < hour || edition == .fourth
+        let events = try engine.run(under: Shop(edition: edition).rules()).filter { $0.customer == "c1" }
+        #expect(
+            events.map(\.summary) == (isRestored ? ["tier gold -> member", "raised silent low", "entered quiet"] : []))
+        engine.join("c1", [])
+        #expect(try engine.customer("c1", meets: "tier == 'gold'") == !isRestored)
+        #expect(engine.undo.verdicts.isEmpty)
+    }
+
+    /// The warning of `c0` is open only without the edit, and their state reaches `b` within the day.
+    @Test(arguments: [Edition.fourth, .current]) func aLateUndoDoesNotRestoreAMergedID(edition: Edition) throws {
+        let engine = try editedShop(edition: edition)
+        engine.suspend("b")
+        engine.join("b", engine.leave("c0", into: "b"), isLast: false)
+        try engine.run(to: time(ofDay: 62) + hour)
+        try engine.run(under: Shop(edition: edition).rules())
+        #expect(engine.suspensions[Array("b".utf8)]?.openWarnings.count == (edition == .fourth ? 1 : 0))
+        engine.join("b", [])
+        #expect(try winBack(ofSurvivorIn: engine) == (edition == .fourth ? ["actionDue win_back action"] : []))
     }
 
     @Test func anUndoRestoresACustomerWhoIsBeingMerged() throws {

@@ -106,6 +106,12 @@ import Testing
         #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// A survivor is suspended when an edit is undone, and the event clock has passed the edit's day in the meantime.
+    @Test func aLateUndoLeavesASuspendedCustomerAlone() {
+        let outcome = Simulation.run(830_006_251)
+        #expect(outcome.passed && outcome.statistics.edits > 0, "\(outcome.violations)")
+    }
+
     /// A restore must not keep a link that the first reading dropped. In the first
     /// seed, that link filled `identity.max_ids`, so a later one was refused. In the second, it outlasted a repeated
     /// erasure. The third is like the first, but with a recount. If a change reshuffles these runs, find such seeds again.

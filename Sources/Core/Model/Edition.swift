@@ -11,8 +11,10 @@ package enum Edition: UInt8, Comparable, Sendable {
     case third
     /// Release 0.6.0.
     case fourth
+    /// Release 0.7.0.
+    case fifth
 
-    package static let current = Edition.fourth
+    package static let current = Edition.fifth
 
     package static func < (left: Edition, right: Edition) -> Bool { left.rawValue < right.rawValue }
 }

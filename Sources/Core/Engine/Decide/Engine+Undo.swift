@@ -143,17 +143,20 @@ extension Engine {
     }
 
     /// Prepares the shadow verdicts of a customer who still has the old rules' verdicts. If the new rules undo the
-    /// latest edit, returns the verdicts to restore.
+    /// latest edit in time, returns the verdicts to restore.
     func carryShadowVerdicts(_ ordinal: Int, _ sweep: Sweep) -> Verdicts? {
         let isSameEdit = rules.lastEdit?.revision == sweep.oldRules.lastEdit?.revision
+        // A suspended customer's timer does not fire, so their shadow verdicts can outlast the day. After an undo that
+        // came too late, `hasSeenEdit` is false.
+        let isRestored = sweep.isUndo && (hasSeenEdit || rules.edition < .fifth)
         if !isSameEdit && !suspensions.isEmpty && rules.edition >= .fourth {
-            suspensions[table.withID(ordinal) { Array($0) }]?.endShadow(isRestored: sweep.isUndo)
+            suspensions[table.withID(ordinal) { Array($0) }]?.endShadow(isRestored: isRestored)
         }
         guard sweep.clock < undo.until || !undo.verdicts.isEmpty else { return nil }
         let stored = undo[ordinal]
         let next = (isSameEdit ? stored : nil) ?? verdicts(of: ordinal, under: sweep.oldRules)
         undo.verdicts[ordinal] = sweep.clock < undo.until ? next.encoded : nil
-        return sweep.isUndo ? stored : nil
+        return isRestored ? stored : nil
     }
 
     /// Gives the customer these verdicts, and emits the differences. The customer's entries must be open.
