@@ -294,7 +294,10 @@ package final class DaemonProcess {
                 nextNotifyAt = TrustedClock.monotonic() + notifyIntervalMilliseconds
                 if isAlive { notifier.watchdog() }
                 let workers = service.workers.map(\.status)
-                let line = StatusLine.text(workers, intake: service.intake?.status, terms: configuration.settings.terms)
+                service.transactions.update(workers)
+                let line =
+                    service.transactions.status
+                    ?? StatusLine.text(workers, intake: service.intake?.status, terms: configuration.settings.terms)
                 notifier.status(service.shardWatch.finding.text.map { "\($0); \(line)" } ?? line)
                 health.recordLag(of: workers)
                 // A new shop cannot have a fit before it has customers, and an import brings both.

@@ -32,6 +32,7 @@ package final class Service: Sendable {
     let environment: Environment
     let clock: TrustedClock
     let fits = FitCatalog()
+    let transactions: TransactionWatch
     private let configured: Mutex<LiveConfiguration>
     /// Polls for newly published fits and edits, and for a pause of actions. It runs only while the rules need it.
     private let fitWatcher = Mutex<FitWatcher?>(nil)
@@ -71,6 +72,7 @@ package final class Service: Sendable {
         let clock = TrustedClock(known: KnownTime(settings))
         self.clock = clock
         self.environment = environment
+        transactions = TransactionWatch(environment.client, logger)
         let live = LiveConfiguration(configuration)
         configured = Mutex(live)
         keeper = SnapshotKeeper(configuration, environment, logger: logger)

@@ -51,6 +51,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case brokersUnreachable = "brokers_unreachable"
     case brokersReachable = "brokers_reachable"
     case brokersReconnected = "brokers_reconnected"
+    case transactionsUnavailable = "transactions_unavailable"
     case shardsAssigned = "shards_assigned"
     case shardsRevoked = "shards_revoked"
     case groupInputsDiffer = "group_inputs_differ"

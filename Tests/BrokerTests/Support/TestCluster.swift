@@ -46,7 +46,7 @@ final class TestCluster: @unchecked Sendable {
     private let saslPort: Int
     private var password: String?
     /// Further broker properties.
-    private let settings: [(String, String)]
+    private var settings: [(String, String)]
     /// A Java source file that starts each broker, in place of Kafka's script.
     var mainProgram: String?
 
@@ -140,6 +140,12 @@ final class TestCluster: @unchecked Sendable {
         _ = try folder.write(properties(0), to: "broker-0.properties")
         try stop(0, with: SIGTERM)
         try start()
+    }
+
+    /// Replaces the further properties of a single broker. They apply from its next start.
+    func setSettings(_ new: [(String, String)]) throws {
+        settings = new
+        _ = try folder.write(properties(0), to: "broker-0.properties")
     }
 
     /// Starts the brokers that are not running and waits until all of them respond.

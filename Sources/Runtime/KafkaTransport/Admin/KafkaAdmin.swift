@@ -52,12 +52,14 @@ package final class KafkaAdmin: TopicAdmin, @unchecked Sendable {
 
     package func brokerConfiguration() -> [String: String]? {
         do throws(TransportFailure) {
-            let broker = try client.anyBroker(within: KafkaAdmin.timeout)
+            let broker = try client.brokerIDs(within: KafkaAdmin.timeout).first
             return try broker.map { (broker) throws(TransportFailure) in
                 try configuration(RD_KAFKA_RESOURCE_BROKER, String(broker))
             }
         } catch { return nil }
     }
+
+    package func brokerCount() -> Int? { try? client.brokerIDs(within: KafkaAdmin.timeout).count }
 
     private func configuration(
         _ kind: rd_kafka_ResourceType_t, _ name: String

@@ -294,13 +294,13 @@ final class Client {
         while let message = rd_kafka_consumer_poll(pointer, 0) { rd_kafka_message_destroy(message) }
     }
 
-    /// Returns the id of an arbitrary broker, or nil if none is known. `timeout` is in ms.
-    func anyBroker(within timeout: Int32) throws(TransportFailure) -> Int32? {
+    /// Returns the ids of the brokers that are running. `timeout` is in ms.
+    func brokerIDs(within timeout: Int32) throws(TransportFailure) -> [Int32] {
         var metadata: UnsafePointer<rd_kafka_metadata>?
         let error = rd_kafka_metadata(pointer, 0, nil, &metadata, timeout)
         guard error == RD_KAFKA_RESP_ERR_NO_ERROR, let metadata else { throw TransportFailure(error, "brokers") }
         defer { rd_kafka_metadata_destroy(metadata) }
-        return metadata.pointee.broker_cnt > 0 ? metadata.pointee.brokers[0].id : nil
+        return UnsafeBufferPointer(start: metadata.pointee.brokers, count: Int(metadata.pointee.broker_cnt)).map(\.id)
     }
 
     private static let logCallback:

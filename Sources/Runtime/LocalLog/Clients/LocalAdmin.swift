@@ -24,6 +24,8 @@ final class LocalAdmin: TopicAdmin {
 
     func brokerConfiguration() -> [String: String]? { nil }
 
+    func brokerCount() -> Int? { nil }
+
     func tryCreate(_ topics: [TopicSpecification], validateOnly: Bool) throws(TransportFailure) -> [String: String] {
         if !validateOnly { try create(topics, replacingSettings: false) }
         return [:]

@@ -58,6 +58,8 @@ final class WorkerSession {
     /// Initialises the transactional producer. Returns false if a stop was requested first, in which case there is
     /// nothing to shut down.
     private func initialize() throws(WorkerFailure) -> Bool {
+        context.control.statusStore.update { $0.awaitsTransactions = true }
+        defer { context.control.statusStore.update { $0.awaitsTransactions = false } }
         context.committer.initialize()
         while !context.control.stopRequested {
             do throws(TransportFailure) {

@@ -31,6 +31,8 @@ package protocol TopicAdmin: AnyObject, Sendable {
     func configuration(of topic: String) throws(TransportFailure) -> [String: String]
     /// Returns the configuration of an arbitrary broker, or nil if the request fails, for example for lack of an ACL.
     func brokerConfiguration() -> [String: String]?
+    /// Returns the number of brokers that are running, or nil if none responds. The embedded log has no brokers.
+    func brokerCount() -> Int?
 
     /// Creates the topics that the brokers' policy allows. Returns the brokers' reason for each topic that they reject.
     /// A topic that already exists stays as it is, because another process may have created it first.

@@ -128,6 +128,8 @@ package struct WorkerStatus: Sendable, Equatable {
     package var counts: RecordCounts { topics.total }
     package var totals = Totals()
     package var connectionProblem: String?
+    /// True while the worker waits for the brokers to initialise its transactional producer.
+    package var awaitsTransactions = false
     /// The duration of the last recovery in ms, measured until every shard was processing new records.
     package var recoveryMilliseconds: Int64?
     /// The state limits that have caused a record to be rejected since the process started.

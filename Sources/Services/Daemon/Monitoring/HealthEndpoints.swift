@@ -147,7 +147,9 @@ package final class HealthEndpoints: Sendable {
         let otherPhases = Set(workers.map(\.phase)).subtracting([.running]).map(\.rawValue).sorted()
         var checks: [HealthCheck] = [
             .init(terms.daemonCheck, service.sweeper?.status.problem ?? workers.compactMap(\.connectionProblem).first),
-            .init("recovered", otherPhases.isEmpty ? nil : otherPhases.joined(separator: ", ")),
+            .init(
+                "recovered",
+                otherPhases.isEmpty ? nil : service.transactions.status ?? otherPhases.joined(separator: ", ")),
         ]
         let catchingUp = workers.flatMap(\.shards).count(where: \.isCatchingUp)
         if catchingUp > 0 {
