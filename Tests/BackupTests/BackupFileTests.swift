@@ -84,7 +84,7 @@ import Worker
         #expect(counts == [12, 2, 1, 0])
         let last = CopiedRecord(key: nil, value: Array(#"{"type":"erase","customer_id":"gone"}"#.utf8))
         #expect(manifest.sources["shop"]?.map(\.offset) == [6, 0])
-        #expect(manifest.sources["shop"]?.first?.previous?.digest == BackupManifest.Fingerprint(last).digest)
+        #expect(manifest.sources["shop"]?.first?.previous?.digest == RecordFingerprint(last).digest)
     }
 
     @Test func theVersionsTopicOfTheFirstFormatIsRead() throws {

@@ -36,11 +36,16 @@ import Testing
             slice.installsVersion = random.one(in: 3)
             slices.append(slice)
         }
-        return JournalRecord(
+        var record = JournalRecord(
             genesis: genesis, shard: Int32(random.int(0...999)), batch: random.next(), slices: slices,
             offsets: ["b": 3, "a": 2],
             version: digest(&random), clock: random.one(in: 4) ? nil : random.int64(-9...1 << 42),
             effects: digest(&random))
+        for topic in ["b", "a"] where random.one(in: 2) {
+            record.lastRecords[topic] = RecordFingerprint(
+                offset: 1, timestamp: random.one(in: 2) ? nil : random.int64(0...1 << 42), digest: digest(&random))
+        }
+        return record
     }
 
     #if SLOW_TESTS

@@ -40,6 +40,7 @@ final class MemoryLog: LogReader, RecordSource {
             switch shard.replayNextSlice(versions, headers: headers, release: release) {
             case .needsRecords: try #require(try shard.read(from: self))
             case .mismatch(let committed, _): throw WorkerFailure.defect("batch \(committed.batch) differs")
+            case .replacedInput(let finding): throw WorkerFailure.replacedInput(finding)
             case .applied, .done: break
             }
         }

@@ -1,5 +1,6 @@
 // `rfmd backup --verify` reads a whole backup and reports what it holds. It needs no configuration and no broker.
 import Backup
+import Codec
 import Folders
 import Model
 import TextIO

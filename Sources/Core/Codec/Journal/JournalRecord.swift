@@ -90,6 +90,9 @@ package struct JournalRecord: Sendable, Equatable {
     package var slices: [Slice]
     /// The next offset of every input after the batch, by topic.
     package var offsets: [String: Int64]
+    /// The last record that has been read of each input, by topic. It lacks the inputs of which nothing has been read
+    /// since the genesis, or since the upgrade from a release before 0.7.0.
+    package var lastRecords: [String: RecordFingerprint] = [:]
     /// The active rules version after the batch.
     package var version: Digest
     /// The shard's clock after the batch. It is nil until the first record has been accepted.
@@ -118,6 +121,8 @@ package struct JournalRecord: Sendable, Equatable {
     /// journal stays in the format of its genesis.
     private var format: UInt8 { genesis.hasFixedHashKey ? 3 : 2 }
 
+    private var flags: UInt8 { (clock == nil ? 0 : 1) | (lastRecords.isEmpty ? 0 : 2) }
+
     /// Computes `chain` from the previous record's chain and returns the encoded record. For a genesis, `previous` is
     /// zero.
     package mutating func seal(after previous: Digest) -> [UInt8] {
@@ -142,7 +147,7 @@ package struct JournalRecord: Sendable, Equatable {
         buffer.append(batch)
         buffer.appendOffsets(offsets)
         buffer.append(version)
-        buffer.append(clock == nil ? UInt8(0) : 1)
+        buffer.append(flags)
         buffer.append(clock ?? 0)
         buffer.append(effects)
         buffer.append(UInt32(slices.count))
@@ -163,6 +168,7 @@ package struct JournalRecord: Sendable, Equatable {
                 recalled.history.encoded.withUnsafeBytes(buffer.appendLengthPrefixed)
             }
         }
+        if !lastRecords.isEmpty { buffer.appendFingerprints(lastRecords) }
     }
 
     /// Decodes a record. Returns nil unless the bytes are exactly one valid record.
@@ -181,10 +187,10 @@ package struct JournalRecord: Sendable, Equatable {
             let batch: UInt64 = try reader.read()
             let offsets = try reader.readOffsets()
             let version = try reader.readDigest()
-            let hasClock: UInt8 = try reader.read()
+            let recordFlags: UInt8 = try reader.read()
             let clock: Int64 = try reader.read()
             // Unused fields must be 0. Otherwise the same record would have several encodings with different digests.
-            guard hasClock <= 1, hasClock == 1 || clock == 0 else { return nil }
+            guard recordFlags & 1 != 0 || clock == 0 else { return nil }
             let effects = try reader.readDigest()
             var slices: [Slice] = []
             for _ in 0..<(try reader.read(UInt32.self)) {
@@ -215,9 +221,10 @@ package struct JournalRecord: Sendable, Equatable {
             }
             self.init(
                 genesis: genesis, shard: shard, batch: batch, slices: slices, offsets: offsets, version: version,
-                clock: hasClock == 1 ? clock : nil, effects: effects)
+                clock: recordFlags & 1 == 0 ? nil : clock, effects: effects)
+            if recordFlags & 2 != 0 { lastRecords = try reader.readFingerprints() }
             chain = try reader.readDigest()
-            guard reader.remaining == 0 else { return nil }
+            guard flags == recordFlags, reader.remaining == 0 else { return nil }
         } catch { return nil }
     }
 
@@ -237,6 +244,14 @@ extension ByteBuffer {
             append(offset)
         }
     }
+
+    fileprivate func appendFingerprints(_ records: [String: RecordFingerprint]) {
+        appendOffsets(records.mapValues(\.offset))
+        for (_, record) in records.sorted(by: { $0.key < $1.key }) {
+            append(record.timestamp ?? -1)
+            append(record.digest)
+        }
+    }
 }
 
 extension ByteReader {
@@ -253,5 +268,15 @@ extension ByteReader {
             last = topic
         }
         return offsets
+    }
+
+    fileprivate mutating func readFingerprints() throws(CorruptDataError) -> [String: RecordFingerprint] {
+        var records: [String: RecordFingerprint] = [:]
+        for (topic, offset) in try readOffsets().sorted(by: { $0.key < $1.key }) {
+            let timestamp: Int64 = try read()
+            records[topic] = RecordFingerprint(
+                offset: offset, timestamp: timestamp == -1 ? nil : timestamp, digest: try readDigest())
+        }
+        return records
     }
 }

@@ -211,7 +211,7 @@ package final class BackupCut {
     /// Returns the fingerprint of the last record before `offset`. It searches backwards in growing steps, because
     /// transaction markers and aborted records take up offsets too.
     private func fingerprint(before offset: Int64, in partition: TopicPartition) throws(TransportFailure)
-        -> BackupManifest.Fingerprint?
+        -> RecordFingerprint?
     {
         let range = try reader.range(of: partition)
         var last: CopiedRecord?
@@ -221,6 +221,21 @@ package final class BackupCut {
             try reader.readSkippingDeleted(
                 partition, from: from, end: offset, progress: {}, body: { last = CopiedRecord($0) })
         }
-        return last.map(BackupManifest.Fingerprint.init)
+        // The state's own fingerprint takes precedence. If the topic has been recreated, a record of the new one would
+        // make a restore resume at the old offset.
+        guard var read = lastRecordRead(in: partition), read.offset < offset else {
+            return last.map(RecordFingerprint.init)
+        }
+        // The time of an expired record would take a restore that resumes by time needlessly far back.
+        if last == nil && offset <= range.end { read.timestamp = nil }
+        return read
+    }
+
+    /// Returns the fingerprint that the state has stored for a partition of a source or of a direct input.
+    private func lastRecordRead(in partition: TopicPartition) -> RecordFingerprint? {
+        if copier.positions[partition.topic] != nil { return copier.lastRecords[partition] }
+        // The position in the intake's output is its end, and not where the shard has stopped reading.
+        if partition.topic == options.topics.events { return nil }
+        return writer.manifest.shards.dropFirst(Int(partition.partition)).first?.record.lastRecords[partition.topic]
     }
 }

@@ -14,6 +14,8 @@ final class RecordCopier {
     private(set) var offsets: [TopicPartition: Int64] = [:]
     /// The intake's next offsets, by source.
     private(set) var positions: [String: [Int64]] = [:]
+    /// The last record that the intake has read in each partition.
+    private(set) var lastRecords: [TopicPartition: RecordFingerprint] = [:]
     private var published: PublishedState
     private var erased = ErasedList()
     /// The intake's records that `finish` writes, of which only the last value per key is kept. They are its progress,
@@ -83,6 +85,7 @@ final class RecordCopier {
         switch record {
         case .readUntil, .clock, .latestRead, .watch: isHeld = true
         case .positions(let source, let offsets): (positions[source], isHeld) = (offsets, true)
+        case .lastRecord(let partition, let last): (lastRecords[partition], isHeld) = (last, true)
         case .alias(let digest, let alias):
             aliases.set(digest, alias != nil)
             openMerges.set(digest, alias?.openMerge != nil)

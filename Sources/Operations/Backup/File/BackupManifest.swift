@@ -1,4 +1,5 @@
 // Says what a backup holds and where reading resumes. It is the last frame of the file. Times are in ms.
+import Codec
 import Model
 import Worker
 
@@ -58,27 +59,19 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     package struct Position: Equatable, Sendable, FieldCodable {
         /// The next offset to read.
         package var offset: Int64
-        /// The last record below `offset`, if the partition still held one.
-        package var previous: Fingerprint?
+        /// The last record below `offset`, if it is known. It has no timestamp if the partition had deleted it.
+        package var previous: RecordFingerprint?
 
-        package init(offset: Int64, previous: Fingerprint? = nil) { (self.offset, self.previous) = (offset, previous) }
+        package init(offset: Int64, previous: RecordFingerprint? = nil) {
+            (self.offset, self.previous) = (offset, previous)
+        }
 
         static var blank: Self { Self(offset: 0) }
         mutating func code(_ coder: inout FieldCoder) { coder.code(&self, \.offset, \.previous) }
     }
+}
 
-    /// Identifies a record. A partition that still has this record at this offset is the one that was read.
-    package struct Fingerprint: Equatable, Sendable, FieldCodable {
-        package var offset: Int64
-        package var timestamp: Int64?
-        package var digest: Digest
-
-        package init(_ record: CopiedRecord) {
-            (offset, timestamp) = (record.offset, record.timestamp)
-            digest = Digest(of: record.value ?? [], seed: Digest(of: record.key ?? []).low)
-        }
-
-        static var blank: Self { Self(.blank) }
-        mutating func code(_ coder: inout FieldCoder) { coder.code(&self, \.offset, \.timestamp, \.digest) }
-    }
+extension RecordFingerprint: FieldCodable {
+    static var blank: Self { Self(offset: 0, timestamp: nil, digest: .zero) }
+    mutating func code(_ coder: inout FieldCoder) { coder.code(&self, \.offset, \.timestamp, \.digest) }
 }

@@ -165,7 +165,7 @@ extension Restore {
         func restore(_ record: CopiedRecord, _: Int32 = 0) throws {
             var record = record
             switch record.intakeState {
-            case nil, .group?, .placement?, .positions?, .readUntil?: return
+            case nil, .group?, .placement?, .positions?, .lastRecord?, .readUntil?: return
             // The note with a time is the switch to `erase`, which may have been taken back for a while since the backup.
             case .owner(let source, _, _, _?)? where RecordMapper.holdsAnonymisedNotes(source) && !options.isRecount:
                 return

@@ -1,4 +1,5 @@
 // Reads a cluster for a restore, and finds a backup's positions in its topics.
+import Codec
 import Intake
 import Model
 import Threads
@@ -12,7 +13,7 @@ extension BackupManifest.Position {
 }
 
 extension CopiedRecord {
-    var digest: Digest { BackupManifest.Fingerprint(self).digest }
+    var digest: Digest { RecordFingerprint(self).digest }
     func has(header name: String) -> Bool { headers.contains { $0.name == name } }
 
     /// The time at which the record was first written. rfmd's topics give each copy a new timestamp.
@@ -105,9 +106,18 @@ extension RestoreCluster {
             let found = try first(in: partition, from: known?.offset ?? 0, end: position.offset)
             // A record that compaction or retention has removed is no sign of another topic.
             if found == nil && (mayBeCompacted || known?.offset ?? 0 < range.first) { continue }
-            if found.map(BackupManifest.Fingerprint.init) != known { return nil }
+            if found.map(RecordFingerprint.init) != known { return nil }
         }
         return positions.map(\.offset) + partitions.dropFirst(positions.count).map { _ in 0 }
+    }
+
+    /// Returns true if any partition still has the last record that the backup had read in it.
+    func hasAnyLastRecord(in topic: String, of positions: Positions) throws -> Bool {
+        try zip(partitions(of: topic), positions).contains { partition, position in
+            try patiently(
+                reader.identity(of: partition, readUpTo: position.offset, last: position.previous, progress: {}))
+                == .same
+        }
     }
 
     /// Returns the offsets after the last records that were read, if the topic is a mirror that has all of them.

@@ -267,7 +267,8 @@ package struct RestorePlan {
     /// 1. The time of `--from`, or the oldest record in a recount.
     /// 2. The backup's offsets, if the topic is the one that the backup saw.
     /// 3. The offsets after the last records that were read, if the topic is a mirror that has them.
-    /// 4. A minute before the time of those records, so that some records are read twice.
+    /// 4. The oldest record, if the topic was recreated. Its records are new, however old their timestamps are.
+    /// 5. A minute before the time of those records, so that some records are read twice.
     private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
         // An input that the backup does not know is taken for the successor of the inputs that are no longer
         // configured, as after a renaming. It resumes at the time that they had reached.
@@ -288,7 +289,7 @@ package struct RestorePlan {
         let first = try cluster.offsets(in: topic, at: .min)
         // The backup has no last record of this partition, so no timestamp shows whether the deleted ones were read.
         if same == nil, !options.isRecount,
-            zip(first, backup.sources[topic] ?? []).contains(where: { $1.previous == nil && $0 > $1.offset })
+            zip(first, backup.sources[topic] ?? []).contains(where: { $1.previous?.timestamp == nil && $0 > $1.offset })
         {
             doubts.append("\(topic): the deleted records of a partition that the backup had not read")
         }
@@ -300,7 +301,10 @@ package struct RestorePlan {
             return resumptions.append(
                 "\(topic): \(expired.isEmpty ? "exactly where the backup ends" : "at its oldest record")")
         }
-        let (needed, time) = (lastRead(positions) ?? .min, from ?? earliestUnread(positions))
+        let isRecreated =
+            try from == nil && cluster.id == backup.clusterID && backup.sources[topic] != nil
+            && !cluster.hasAnyLastRecord(in: topic, of: positions)
+        let (needed, time) = (lastRead(positions) ?? .min, from ?? (isRecreated ? .min : earliestUnread(positions)))
         offsets[topic] = try cluster.offsets(in: topic, at: time)
         for (index, position) in zip(first.indices, positions) where from == nil && position.offset == 0 {
             offsets[topic]?[index] = first[index]

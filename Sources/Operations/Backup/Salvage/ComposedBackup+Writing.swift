@@ -88,7 +88,7 @@ extension ComposedBackup {
         }
         let version = options.version
         (record.shard, record.version, record.clock) = (Int32(index), version.digest, nil)
-        (record.slices, record.offsets) = ([], [:])
+        (record.slices, record.offsets, record.lastRecords) = ([], [:], [:])
         guard let shard = BackupShard(record: record.seal(after: .zero), version: version.encoded, previousVersion: nil)
         else { preconditionFailure("the configured rules are not valid") }
         return (shard, record.genesis.makeEngine(rules: try version.ruleset(), limits: version.limits))
@@ -139,9 +139,11 @@ extension ComposedBackup {
         (manifest.clusterID, manifest.topics, manifest.omissions) = (base.clusterID, base.topics, base.omissions)
         (manifest.sources, manifest.outputs) = (base.sources, base.outputs)
         for (index, snapshot) in chosen where continuesBase(index) {
-            // The base's fingerprint still identifies the topic.
             for topic in options.directInputs where index < manifest.sources[topic]?.count ?? 0 {
-                if let offset = snapshot.record.offsets[topic] { manifest.sources[topic]?[index].offset = offset }
+                guard let offset = snapshot.record.offsets[topic] else { continue }
+                // The base's fingerprint still identifies the topic, unless the base had read nothing.
+                let previous = base.sources[topic]?[index].previous ?? snapshot.record.lastRecords[topic]
+                manifest.sources[topic]?[index] = .init(offset: offset, previous: previous)
             }
         }
     }

@@ -202,6 +202,7 @@ final class FollowedShard {
             if shard.pending.isEmpty { verifiedBatches += 1 }
             return true
         case .mismatch(let committed, let replayed): throw try diagnoseMismatch(committed, replayed, shard)
+        case .replacedInput(let finding): throw FollowError(reason: finding)
         }
     }
 

@@ -171,6 +171,9 @@ final class IntakeAssignment {
             if options.allowsRebuild && !control.hasRecovered, let count = counts[name], Int(count) < offsets.count {
                 offsets.removeSubrange(Int(count)...)
             }
+            // The stored fingerprints belong to the stored offsets, so they say nothing once reading has begun.
+            let stored = records.inputs.isEmpty ? offsets : []
+            let replaced = try state.replacedPartitions(of: name, readUpTo: stored, reader, member)
             // A broker that has just started may not know all partitions yet. Any partition with a stored offset is
             // known to exist.
             for partition in 0..<max(Int(counts[name] ?? 0), offsets.count) {
@@ -178,7 +181,8 @@ final class IntakeAssignment {
                 // A partition that was added to a known source starts at offset 0, so that records already deleted from
                 // it are reported as lost.
                 let position = try begin(
-                    topicPartition, at: partition < offsets.count ? offsets[partition] : isKnown ? 0 : nil)
+                    topicPartition, at: partition < offsets.count ? offsets[partition] : isKnown ? 0 : nil,
+                    replacement: replaced[topicPartition])
                 if partition < offsets.count { offsets[partition] = position } else { offsets.append(position) }
                 all.append((topicPartition, position))
             }
@@ -212,15 +216,17 @@ final class IntakeAssignment {
     }
 
     /// Returns the offset at which to start reading. This is `position`, or the log start offset if `position` is nil.
-    /// If `position` is no longer within the partition's range, records were lost, and the call throws unless
-    /// `--rebuild` accepts the loss.
-    private func begin(_ partition: TopicPartition, at position: Int64?) throws(WorkerFailure) -> Int64 {
+    /// If `position` is no longer within the partition's range, or `replacement` says why the topic is another one,
+    /// records were lost, and the call throws unless `--rebuild` accepts the loss.
+    private func begin(_ partition: TopicPartition, at position: Int64?, replacement: String? = nil)
+        throws(WorkerFailure) -> Int64
+    {
         let range: (first: Int64, end: Int64)
         do throws(TransportFailure) {
             range = try retrying(pause) { () throws(TransportFailure) in try reader.range(of: partition) }
         } catch { throw .transport(error) }
-        guard let position else { return range.first }
-        if position >= range.first && position <= range.end { return position }
+        guard let position, position != range.first else { return range.first }
+        if position > range.first && position <= range.end && replacement == nil { return position }
         let gap = reader.describeLoss(
             in: [partition], since: readUntil, now: ports.clock.unconfirmedNow(), progress: member.pollWhileBusy)
         // `--rebuild` accepts data loss only the first time this process takes over the intake. Any later loss is an
@@ -231,6 +237,7 @@ final class IntakeAssignment {
             )
             return range.first
         }
+        if let replacement { throw .refused("\(replacement). \(gap)", .source) }
         let pronoun = range.first - position == 1 ? "it" : "them"
         let lost =
             position < range.first
@@ -326,7 +333,7 @@ final class IntakeAssignment {
             let (done, reason) = mapper.map(run, of: partition, now, headers: member.source.headers, into: &batch)
             reportBlocked(reason, of: partition, at: done < run.count ? run[run.startIndex + done].offset : 0)
             if done > 0 {
-                records.markProcessed(done, of: index, release: member.source.release)
+                records.markProcessed(done, of: index)
                 changed.insert(index)
                 count += done
             }
@@ -344,6 +351,7 @@ final class IntakeAssignment {
                 offsets: inputsToCommit.map { ($0.partition, $0.nextOffset) }, membership: membership)
         }
         batch.stateRecords += unsavedSources.sorted().map { .positions(source: $0, sourceOffsets[$0] ?? []) }
+        batch.stateRecords += records.finishBatch(release: member.source.release)
         unsavedSources = []
         if !hasStoredPartitioner && !batch.events.isEmpty {
             batch.stateRecords.append(.placement(partitioner))
@@ -367,7 +375,7 @@ final class IntakeAssignment {
         while batch.bytes.count < IntakeAssignment.maxBytes / 2, let index = records.nextRelayInput {
             let run = records.inputs[index].records[records.inputs[index].head...].prefix(8)
             identity.receive(run) { mapper.add($0, now, to: &batch) }
-            records.markProcessed(run.count, of: index, release: member.source.release)
+            records.markProcessed(run.count, of: index)
             changed.insert(index)
         }
         identity.addChanges(to: &batch)

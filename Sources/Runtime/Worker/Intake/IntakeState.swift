@@ -1,6 +1,7 @@
 // The persistent state of the intake, the stage that maps source records to events and repartitions them. The state is
 // stored as human-readable records in a compacted topic, so that another process can take over
 // (docs/development/formats/intake.md).
+import Codec
 import Intake
 import Model
 
@@ -21,6 +22,8 @@ package enum IntakeStateRecord: Equatable {
     case latestRead(Int64)
     /// The next offset to read in each partition of a source, in partition order.
     case positions(source: String, [Int64])
+    /// The last record that has been read in a partition of a source.
+    case lastRecord(TopicPartition, RecordFingerprint)
     /// The customer who placed an order. A nil customer is written as a tombstone. If `identity` is configured,
     /// `updatedAt` is the time of the order update that named the customer.
     case owner(source: String, order: [UInt8], customer: [UInt8]?, updatedAt: Int64? = nil)
@@ -52,6 +55,7 @@ package enum IntakeStateRecord: Equatable {
         case .clock: Array("clock".utf8)
         case .latestRead: Array("latest-read".utf8)
         case .positions(let source, _): Array("positions/\(source)".utf8)
+        case .lastRecord(let partition, _): Array("last-record/\(partition.topic)/\(partition.partition)".utf8)
         case .owner(let source, let order, _, _):
             IntakeStateRecord.appendOwnerKey(source, order, to: ByteBuffer()).array
         case .sale(let key, _): Array("sale/\(key)".utf8)
@@ -89,6 +93,7 @@ package enum IntakeStateRecord: Equatable {
         case .group(let text), .watch(_, let text): Array(text.utf8)
         case .placement(let placement): Array(placement.rawValue.utf8)
         case .positions(_, let offsets): Array(offsets.map { String($0) }.joined(separator: " ").utf8)
+        case .lastRecord(_, let record): Array(record.text.utf8)
         case .owner(_, _, let customer, nil): customer
         case .owner(_, _, let customer, let time?): customer.map { $0 + [Self.separator] + String(time).utf8 }
         case .sale(_, let value): value
@@ -179,6 +184,14 @@ package enum IntakeStateRecord: Equatable {
             self = .positions(source: String(name.dropFirst("positions/".count)), offsets.compactMap(\.self))
             return
         }
+        if name.hasPrefix("last-record/") {
+            let path = name.split(separator: "/")
+            guard path.count == 3, let index = Int32(path[2]), let record = RecordFingerprint(text: text) else {
+                return nil
+            }
+            self = .lastRecord(TopicPartition(topic: String(path[1]), partition: index), record)
+            return
+        }
         if name.hasPrefix("watch/") {
             self = .watch(key: String(name.dropFirst("watch/".count)), text)
             return
@@ -207,6 +220,7 @@ package enum IntakeStateRecord: Equatable {
 /// The intake's state, rebuilt by reading the state topic from start to end.
 struct IntakeState {
     var positions: [String: [Int64]] = [:]
+    var lastRecords: [TopicPartition: RecordFingerprint] = [:]
     var readUntil: Int64?
     var clock = Int64.min
     var latestRead: Int64?
@@ -245,6 +259,7 @@ struct IntakeState {
                 case .clock(let time): state.clock = time
                 case .latestRead(let time): state.latestRead = time
                 case .positions(let source, let offsets): state.positions[source] = offsets
+                case .lastRecord(let partition, let record): state.lastRecords[partition] = record
                 case .owner(let source, let order, let customer, let updatedAt):
                     let writtenAt = record.timestamp ?? now
                     state.owners.load(

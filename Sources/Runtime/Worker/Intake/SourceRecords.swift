@@ -1,5 +1,6 @@
 // Buffers the records of the source topics that rfmd maps and repartitions, and interleaves all their partitions in
 // timestamp order. Each partition is one input.
+import Codec
 import Model
 
 struct SourceRecords {
@@ -14,11 +15,18 @@ struct SourceRecords {
     /// merge complete quickly during a backlog, and keeps one shard's open transaction from holding up the other
     /// shards.
     private let sourceCount: Int
+    /// The records that have been processed but not released, in order, and the last of them in each input. They are
+    /// released together, because interleaved partitions would otherwise need a fingerprint of almost every record.
+    private var processed: [RawRecord] = []
+    private var lastProcessed: [RawRecord?]
+    /// The last released record of each input that has advanced since `finishBatch`, by its index in `inputs`.
+    private var lastRecords: [Int: RecordFingerprint] = [:]
 
     /// `positions` contains the next offset to read in each partition.
     init(_ positions: [(TopicPartition, Int64)], relay: [(TopicPartition, Int64)] = []) {
         inputs = (positions + relay).map { InputBuffer($0.0, from: $0.1) }
         sourceCount = positions.count
+        lastProcessed = inputs.map { _ in nil }
     }
 
     /// The index in `inputs` of the first relay partition that has buffered records.
@@ -36,6 +44,7 @@ struct SourceRecords {
 
     /// Moves fetched records into the buffers that have space. Returns false if no partition advanced.
     mutating func read(from source: any RecordSource) throws(TransportFailure) -> Bool {
+        releaseProcessed(source.release)
         var didRead = false
         for index in inputs.indices {
             let capacity = SourceRecords.maxBufferedRecords - inputs[index].bufferedCount
@@ -79,10 +88,11 @@ struct SourceRecords {
         return waiting.prefix(count)
     }
 
-    /// Marks the next `count` records of an input as processed, and releases them.
-    mutating func markProcessed(_ count: Int, of index: Int, release: (ArraySlice<RawRecord>) -> Void) {
+    /// Marks the next `count` records of an input as processed. The next `read` or `finishBatch` releases them.
+    mutating func markProcessed(_ count: Int, of index: Int) {
         let head = inputs[index].head
-        release(inputs[index].records[head..<head + count])
+        processed += inputs[index].records[head..<head + count]
+        lastProcessed[index] = processed.last
         inputs[index].head += count
         inputs[index].nextOffset = inputs[index].records[head + count - 1].offset + 1
         if inputs[index].bufferedCount == 0 {
@@ -93,6 +103,23 @@ struct SourceRecords {
             inputs[index].records.removeSubrange(..<inputs[index].head)
             inputs[index].head = 0
         }
+    }
+
+    private mutating func releaseProcessed(_ release: (ArraySlice<RawRecord>) -> Void) {
+        if processed.isEmpty { return }
+        for index in inputs.indices {
+            if let record = lastProcessed[index].take() { lastRecords[index] = RecordFingerprint(record) }
+        }
+        release(processed[...])
+        processed.removeAll(keepingCapacity: true)
+    }
+
+    /// Releases the processed records. Returns the state records that identify the last one of each input, which must be
+    /// committed together with the offsets.
+    mutating func finishBatch(release: (ArraySlice<RawRecord>) -> Void) -> [IntakeStateRecord] {
+        releaseProcessed(release)
+        defer { lastRecords = [:] }
+        return lastRecords.sorted { $0.key < $1.key }.map { .lastRecord(inputs[$0].partition, $1) }
     }
 
     /// Advances each drained input past the transaction markers that follow its last record, and returns the inputs
@@ -109,6 +136,7 @@ struct SourceRecords {
     }
 
     mutating func discard(release: (ArraySlice<RawRecord>) -> Void) {
+        releaseProcessed(release)
         for index in inputs.indices { inputs[index].discardRecords(release) }
     }
 

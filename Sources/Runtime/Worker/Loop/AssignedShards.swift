@@ -164,6 +164,7 @@ final class AssignedShards {
             throw .defect(
                 MismatchReport.save(expected: committed, replayed: replayed, shard, ports.storage, group: options.group)
             )
+        case .replacedInput(let finding): throw .replacedInput(finding)
         case .done:
             if let first = shard.differingBatches.first {
                 session.observe(

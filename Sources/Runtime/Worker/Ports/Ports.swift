@@ -4,6 +4,7 @@
 // Snapshot storage is in SnapshotPort.swift, and threads are in BackgroundExecutor.swift. A shard is the customer state
 // of one partition. All times are in milliseconds. Unless a member says otherwise, it may only be called from the
 // thread that owns the object.
+import Codec
 import Model
 
 /// The reason why a transport call failed. The set of cases is deliberately closed, because the worker has a defined
@@ -246,6 +247,10 @@ package protocol LogReader: AnyObject {
         _ partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void,
         body: (RawRecord) throws(TransportFailure) -> Void
     ) throws(TransportFailure)
+    /// Returns the first committed record in `from..<end`, if the partition has one. By default, it uses `read`.
+    func firstRecord(
+        in partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void
+    ) throws(TransportFailure) -> RecordFingerprint?
     /// Serves the client's queued callbacks, which would otherwise accumulate. The owner calls it periodically between
     /// reads.
     func serveCallbacks()

@@ -126,6 +126,7 @@ extension RecoveryContext {
             case .applied: continue
             case .done: return nil
             case .mismatch(let committed, _): return committed.batch
+            case .replacedInput(let finding): throw .denied(finding)
             case .needsRecords:
                 if case .failed(let failure)? = source.poll(timeout: 0) { throw failure }
                 if try shard.read(from: source) { readAt = clock.elapsed() } else { source.wait(timeout: 50) }

@@ -90,9 +90,9 @@ struct RecoveryContext {
             if range.end >= offset { return range }
             if clock.elapsed() > until {
                 throw .failure(
-                    .refused(
-                        "\(partition) ends at offset \(range.end), but was read up to \(offset): it was deleted and recreated, or has lost records. "
-                            + "Continuing would mix its new records with the old ones", .topic))
+                    .replacedInput(
+                        "\(partition) ends at offset \(range.end), but was read up to \(offset): it was deleted and recreated, or has lost records"
+                    ))
             }
             do throws(TransportFailure) { try pause() } catch { throw .failure(.transport(error)) }
         }
@@ -127,11 +127,13 @@ struct RecoveryContext {
     {
         let genesis = record.genesis
         let engine = genesis.makeEngine(rules: version.rules, limits: version.version.limits)
-        return Shard(
+        let shard = Shard(
             index: record.shard, genesis: genesis,
             applier: RecordApplier(engine: engine, version: version.version, controlTopic: topics.events),
             bounds: bounds, versionDigest: version.digest, previousVersion: previousVersion,
             offsets: record.offsets, sealed: sealed)
+        shard.lastRecords = record.lastRecords
+        return shard
     }
 }
 

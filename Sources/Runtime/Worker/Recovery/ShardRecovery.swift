@@ -213,11 +213,10 @@ struct ShardRecovery {
             genesis.rebuiltUpTo = max(previous.clock ?? .min, previous.genesis.rebuiltUpTo)
         }
         if let latestSentAt { genesis.rebuiltUpTo = max(genesis.rebuiltUpTo, latestSentAt) }
-        // Refuse a topic that was recreated and ends before these offsets. A rebuild emits no events for the records
-        // below these offsets, because it assumes that they were processed before. That would be wrong for the records
-        // of a recreated topic.
+        // Refuse a topic that was recreated. A rebuild emits no events for the records below these offsets, because it
+        // assumes that they were processed before. That would be wrong for the records of a recreated topic.
         for (topic, offset) in genesis.rebuiltOffsets.sorted(by: { $0.key < $1.key }) where startOffsets[topic] != nil {
-            _ = try context.range(of: input(topic), readUpTo: offset)
+            _ = try context.logStart(of: input(topic), readUpTo: offset, by: previous)
         }
         var record = JournalRecord(
             genesis: genesis, shard: recoveryInputs.index, batch: 0, slices: [], offsets: startOffsets,

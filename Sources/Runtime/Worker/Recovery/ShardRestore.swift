@@ -82,7 +82,7 @@ struct ShardRestore {
         for topic in context.versions.configured.version.mappings.map(\.topic) {
             guard let offset = last.offsets[topic] else { continue }
             let partition = TopicPartition(topic: topic, partition: index)
-            let first = try context.range(of: partition, readUpTo: offset).first
+            let first = try context.logStart(of: partition, readUpTo: offset, by: last)
             if first > offset && lost == nil {
                 let pronoun = first - offset == 1 ? "it was" : "they were"
                 lost = "\(partition.describeDeletion(of: offset..<first)) before \(pronoun) read"
@@ -109,7 +109,7 @@ struct ShardRestore {
         for (topic, offset) in offsets.sorted(by: { $0.key < $1.key }) where last.offsets[topic] != offset {
             let partition = TopicPartition(topic: topic, partition: index)
             // This includes inputs that are no longer configured.
-            let first = try context.range(of: partition, readUpTo: last.offsets[topic] ?? offset).first
+            let first = try context.logStart(of: partition, readUpTo: last.offsets[topic] ?? offset, by: last)
             if first > offset {
                 let verb = first - offset == 1 ? "is" : "are"
                 throw .lost(

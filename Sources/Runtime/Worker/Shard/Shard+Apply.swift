@@ -44,6 +44,9 @@ extension Shard {
             cursors[index].counts.records.accepted -= cursors[index].fillers
             if cursors[index].fillers > 0 { pending.hasFiller = true }
             self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(cursors[index].counts)
+            if starts[index] < ends[index] {
+                lastRecords[inputs[index].partition.topic] = RecordFingerprint(inputs[index].records[ends[index] - 1])
+            }
             release(inputs[index].records[starts[index]..<ends[index]])
             inputs[index].head = ends[index]
             inputs[index].nextOffset = slice.ranges[index].upperBound

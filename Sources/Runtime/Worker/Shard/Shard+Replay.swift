@@ -14,6 +14,8 @@ extension Shard {
         case done
         /// The replayed batch differs from the committed one. It stays in `pending` for diagnosis.
         case mismatch(committed: JournalRecord, replayed: JournalRecord)
+        /// An input has supplied other records than it did for the committed batch, so the results cannot be compared.
+        case replacedInput(finding: String)
     }
 
     /// Applies the next slice of the journal, and verifies the batch after its last slice.
@@ -35,6 +37,7 @@ extension Shard {
             apply(slice, headers: headers, release: release)
         }
         if pending.slices.count < record.slices.count { return .applied }
+        if let finding = replacedInput(inReplayOf: record) { return .replacedInput(finding: finding) }
         if let replayed = sealReplayed() { return .mismatch(committed: record, replayed: replayed) }
         return isReplaying ? .applied : .done
     }

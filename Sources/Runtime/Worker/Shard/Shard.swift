@@ -34,6 +34,8 @@ final class Shard {
     var fetchedTopics: Set<String>?
     /// The start offsets of inputs that a later rules version adds.
     var startOffsets: [String: Int64] = [:]
+    /// The last record that has been applied of each input, by topic.
+    var lastRecords: [String: RecordFingerprint] = [:]
     /// The last sealed batch. It is committed unless it is still in flight.
     private(set) var sealed: JournalPosition
     /// The newest batch that has a snapshot, as far as this process knows.
@@ -131,6 +133,7 @@ final class Shard {
         var record = JournalRecord(
             genesis: genesis, shard: index, batch: sealed.batch + 1, slices: pending.slices, offsets: offsets,
             version: versionDigest, clock: engine.clock, effects: pending.digest)
+        record.lastRecords = lastRecords
         let bytes = record.seal(after: sealed.chain)
         return (record, bytes)
     }
@@ -177,9 +180,11 @@ final class Shard {
     }
 
     /// Seals a replayed batch, which is already committed. Returns nil on success. If the batch differs from the
-    /// committed one and `acceptsDifferences` is false, returns the replayed journal record and changes nothing.
+    /// committed one and `acceptsDifferences` is false, returns the replayed journal record and seals nothing.
     func sealReplayed() -> JournalRecord? {
         guard let expected = replayQueue.first else { preconditionFailure("no batch is being replayed") }
+        // A batch from a release before 0.7.0 has no fingerprints, so its replay must have none either.
+        lastRecords = expected.lastRecords
         var (record, bytes) = journalRecord()
         if record.chain != expected.chain {
             guard acceptsDifferences else { return record }

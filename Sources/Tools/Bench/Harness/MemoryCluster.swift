@@ -1,5 +1,6 @@
 // In-memory replacements for a worker's Kafka clients, so that a benchmark needs no broker. Records are generated on
 // demand or before timing starts. Only the parts of a transaction that recovery needs are stored.
+import Codec
 import Glibc
 import Model
 import Synchronization
@@ -273,6 +274,18 @@ final class MemoryReader: LogReader {
                     value: value == nil ? nil : UnsafeRawBufferPointer(rebasing: buffer.bytes[split...]), message: nil))
             withExtendedLifetime(buffer) {}
         }
+    }
+
+    /// Generates the record as a consumer does, because `read` finds only stored records, and the input is not stored.
+    func firstRecord(
+        in partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void
+    ) -> RecordFingerprint? {
+        let source = MemorySource(cluster, worker: Int(partition.partition)) { _ in }
+        defer { source.close() }
+        source.assign([partition: from])
+        var records: [RawRecord] = []
+        _ = source.take(partition, limit: from < end ? 1 : 0, into: &records)
+        return records.first.map { RecordFingerprint($0) }
     }
 
     func close() {}

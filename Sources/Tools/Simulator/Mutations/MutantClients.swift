@@ -313,6 +313,12 @@ final class MutantReader: LogReader, @unchecked Sendable {
         }
     }
 
+    func firstRecord(
+        in partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void
+    ) -> RecordFingerprint? {
+        real.firstRecord(in: partition, from: from, end: end, progress: progress)
+    }
+
     func close() { real.close() }
 }
 

@@ -269,7 +269,7 @@ final class SimulatedSink: TransactionSink, @unchecked Sendable {
 final class SimulatedReader: WatermarkReader, @unchecked Sendable {
     private let world: World
     private let process: SimulatedProcess
-    private let cluster: SimulatedCluster
+    let cluster: SimulatedCluster
     private var lastHeaders: [RecordHeader] = []
 
     init(_ world: World, _ process: SimulatedProcess, cluster: SimulatedCluster? = nil) {
