@@ -91,6 +91,27 @@ extension BrokerTests {
             try second.awaitCurrentStatus("running; 1 shard, 10 customers")
         }
 
+        /// The journal is lost in both cases. A new name alone must not keep the operator from learning the repair.
+        @Test(arguments: [false, true]) func aRepairIsNamedOnlyIfThisFolderIsCurrent(isCurrent: Bool) throws {
+            let shop = try ShopOnMachines("stale")
+            let (old, other) = (try shop.machine("a", hasKey: false), try TemporaryFolder())
+            func trade() throws {
+                let daemon = try old.start()
+                try shop.order()
+                try shop.fixture.awaitDrained(daemon)
+                try daemon.stop()
+            }
+            try trade()
+            try FileManager.default.copyItem(at: old.files.url("snapshots"), to: other.url("snapshots"))
+            if !isCurrent { try trade() }
+            try shop.fixture.cluster.delete(shop.fixture.outputs.journal)
+            let machine = try shop.machine("b", hasKey: false, like: .init(files: other, port: 0, yaml: ""))
+            let daemon = try DaemonProcess(machine.yaml)
+            #expect(try daemon.waitForExit() == 1)
+            #expect(daemon.log.contains("To repair this") == isCurrent, "\(daemon.log)")
+            #expect(daemon.log.contains("instance 'a'") == !isCurrent, "\(daemon.log)")
+        }
+
         @Test func anInstanceWithoutTheKeyStrandsNoCopy() throws {
             let shop = try ShopOnMachines("no-key")
             let withKey = try shop.machine("a")
@@ -161,7 +182,10 @@ extension BrokerTests {
             let inputs = (0..<2).map { TopicPartition(topic: shop.fixture.inputs[0], partition: $0) }
             try admin.deleteRecords(before: inputs.map { ($0, try reader.range(of: $0).end) })
             if arguments[0] == "restore" { try shop.fixture.cluster.delete(shop.fixture.outputs.journal) }
-            let run = try machine().command(arguments)
+            let admins = try machine()
+            try admins.rfmd("restore", "--dry-run", "--accept-loss")
+            #expect(admins.snapshots == [], "no erasure would reach them")
+            let run = try admins.command(arguments)
             try #require(run.status == 0, "\(run.outputText)\(run.errorText)")
             #expect(run.outputText.contains("set aside: 2 snapshots"), "\(run.outputText)")
             daemon = try machine().start()

@@ -20,6 +20,7 @@ import Testing
 @testable import Receiver
 @testable import SenderService
 @testable import Settings
+@testable import SnapshotStore
 @testable import Worker
 
 @Suite struct MetricsTests {
@@ -70,8 +71,8 @@ import Testing
             fits: fits, areActionsPaused: playbooks.isEmpty ? nil : false,
             edits: EditStatus(edits: EditLog(group: "shop"), inForce: 0, problems: []),
             log: isServed ? .init(bytes: 1 << 20, freeDiskBytes: 1 << 40) : nil,
-            backups: .init(isScheduled: true, findings: .init(), problems: []), now: 1_796_083_200_000,
-            monotonicNow: 1_000_000)
+            backups: .init(isScheduled: true, findings: .init(), problems: []), copies: .init(), groupShards: 2,
+            now: 1_796_083_200_000, monotonicNow: 1_000_000)
         return metrics.text
     }
 

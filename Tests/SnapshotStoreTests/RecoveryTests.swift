@@ -43,6 +43,19 @@ import Threads
         #expect(observer.events == [.snapshotUnusable(shard: 0, reason: "batch 1: the snapshot contains no state")])
     }
 
+    @Test func aShardDoesNotStartEmptyWhileItsCopiesCannotBeListed() throws {
+        let folder = try TestFolder()
+        let storage = try FileSnapshotStorage(folder: folder.path, instance: "one")
+        let (version, log, cache) = (RecoveryTests.version(["t"]), FixedLog([]), VersionCache(source: "/rfmd/test"))
+        let history = try JournalHistory.read(TopicPartition(topic: "journal", partition: 0), of: "rfmd", log) {}
+        try cache.setConfigured(version)
+        var recovery = RecoveryTests.recovery(version, storage, log, RecordingObserver(), history, cache)
+        #expect(try recovery.recover().point == .newGenesis)
+        recovery = RecoveryTests.recovery(
+            version, storage, log, RecordingObserver(), history, cache, topicFailure: .retriable("timed out"))
+        #expect(throws: WorkerFailure.self) { _ = try recovery.recover() }
+    }
+
     /// `--rebuild` lets the operator accept that state is lost. A read error may be transient, so the error message
     /// must not suggest that option.
     @Test func unreadableSnapshotIsNotALoss() throws {
@@ -299,7 +312,7 @@ import Threads
     private static func recovery(
         _ version: Version, _ storage: FileSnapshotStorage, _ log: any LogReader, _ observer: RecordingObserver,
         _ journal: JournalHistory, _ versions: VersionCache, allowsRebuild: Bool = false,
-        committed: [TopicPartition: Int64] = [:]
+        committed: [TopicPartition: Int64] = [:], topicFailure: TransportFailure? = nil
     ) -> ShardRecovery {
         let options = WorkerOptions(
             number: 0, group: "rfmd", partitions: 1,
@@ -313,7 +326,8 @@ import Threads
             observe: { observer.observe($0, worker: 0) }, reader: log, versions: versions, progress: {}, pause: {},
             feedWatchdog: {}, replaysOlderEngines: true)
         let files = storage.list(group: options.group, shard: 0)
-        let listing = SnapshotListing(usable: files.usable.map(StoredSnapshot.file), damaged: files.damaged)
+        let listing = SnapshotListing(
+            usable: files.usable.map(StoredSnapshot.file), damaged: files.damaged, topicFailure: topicFailure)
         let recoveryInputs = ShardRecoveryInputs(
             index: 0, committed: committed, journal: journal, retained: nil, listing: listing)
         return ShardRecovery(context, options, recoveryInputs, randomID: { Digest(high: 3, low: 4) })

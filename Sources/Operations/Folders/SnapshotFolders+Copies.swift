@@ -21,14 +21,32 @@ extension Configuration {
     package var copySchedule: CopySchedule { CopySchedule(erasurePeriod: erasure?.period) }
 }
 
+/// The files that `SnapshotFolders.fetchCopies` has added to the folder.
+package struct FetchedCopies {
+    fileprivate let configuration: Configuration
+    fileprivate var files: [(path: String, identity: SnapshotIdentity)] = []
+
+    /// Deletes the files whose copies are still in the topic, as after a dry run. No erasure would reach them on a
+    /// machine without a daemon.
+    package func discardUnused() {
+        guard !files.isEmpty, let topic = configuration.snapshotTopic,
+            let reader = try? configuration.brokers(instance: "repair").reader()
+        else { return }
+        for file in files where access(file.path, F_OK) == 0 {
+            let copies = try? topic.list(shard: file.identity.shard, reader, progress: {})
+            if copies?.contains(where: { $0.identity == file.identity }) == true { unlink(file.path) }
+        }
+    }
+}
+
 extension SnapshotFolders {
     /// Stores each shard's newest copy as a file, unless the folder has that state or a later one. A repair that is
     /// about to delete the copies can then use them, and sets them aside like any other snapshot.
-    package func fetchCopies(_ configuration: Configuration, _ reporter: Reporter) throws {
-        guard let topic = configuration.snapshotTopic else { return }
+    package func fetchCopies(_ configuration: Configuration, _ reporter: Reporter) throws -> FetchedCopies {
+        var fetched = FetchedCopies(configuration: configuration)
+        guard let topic = configuration.snapshotTopic else { return fetched }
         let client = configuration.brokers(instance: "repair")
         let reader = try client.reader()
-        var count = 0
         for shard in try client.topics().partitions(of: topic.name).map(\.partition) {
             let copies = try topic.listOwn(shard: shard, reader).filter { $0.identity.record != nil }
             for copy in copies.sorted(by: { $0.identity.follows($1.identity) }) {
@@ -38,14 +56,15 @@ extension SnapshotFolders {
                 if let failure = try storage.store(copy, from: topic, reader) {
                     reporter.notice("rfmd: passing over \(failure.text)\n")
                 } else {
-                    count += 1
+                    fetched.files += files(of: shard).filter { $0.identity == copy.identity }
                 }
             }
             for file in files(of: shard) { FileOwner.handOver(file.path, in: path) }
         }
-        if count > 0 {
-            reporter.notice("rfmd: fetched \(count.counted("snapshot")) from '\(topic.name)' into \(path)\n")
+        if !fetched.files.isEmpty {
+            reporter.notice("rfmd: fetched \(fetched.files.count.counted("snapshot")) from '\(topic.name)'\n")
         }
+        return fetched
     }
 
     /// With erasure, deletes the files that are about to outlast `erasure.within`, if the topic has a later state. No

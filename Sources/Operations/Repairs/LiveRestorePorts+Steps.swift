@@ -11,6 +11,7 @@ extension LiveRestorePorts {
     /// Plans `rfmd restore` without a file, and changes nothing. Returns nil if there is nothing to restore.
     package func rehearse() throws -> RestorePlan? {
         let source = try RestoreSource(configuration, deletion.reporter, options)
+        defer { source.fetchedCopies.discardUnused() }
         return try source.restore(nil) { try Restore(options, self, open: $0) }?.plan
     }
 

@@ -73,7 +73,8 @@ package struct Recount {
                     "past events would be emitted again: set emit_from: first-start in the configuration, and keep that setting"
             )
         }
-        try SnapshotFolders(configuration.settings).fetchCopies(configuration, reporter)
+        let fetched = try SnapshotFolders(configuration.settings).fetchCopies(configuration, reporter)
+        defer { fetched.discardUnused() }
         let inputs = try RecountInputs(configuration, reporter)
         let losses = try RecountLosses(configuration, inputs, choices, reporter)
         try losses.check(acceptsLoss: choices.acceptsLoss)

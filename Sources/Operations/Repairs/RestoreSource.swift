@@ -55,6 +55,8 @@ package final class RestoreSource {
     private let choice: Snapshots
     private let folders: SnapshotFolders
     private let scratch: ScratchFolder
+    /// The caller discards the unused ones at its end.
+    package let fetchedCopies: FetchedCopies
     /// What the plan says about the choice.
     private var choices: [String] = []
     /// The arguments that would name the chosen backup or snapshots.
@@ -73,7 +75,7 @@ package final class RestoreSource {
         folders = SnapshotFolders(configuration.settings)
         saving = BackupSaving(reporter)
         scratch = try ScratchFolder()
-        try folders.fetchCopies(configuration, reporter)
+        fetchedCopies = try folders.fetchCopies(configuration, reporter)
     }
 
     /// The sentences that this adds to the plan.

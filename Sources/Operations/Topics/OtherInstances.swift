@@ -15,7 +15,7 @@ package struct OtherInstances: Sendable {
     private let isInKafka: Bool
     private let folder: String
 
-    /// Returns nil if no other instance has committed a batch that neither this folder nor the topic has a snapshot of.
+    /// Returns nil if no other instance has committed a state that neither this folder nor the topic can supply.
     package init?(_ configuration: Configuration) throws(TransportFailure) {
         guard configuration.settings.hasRemoteTopics else { return nil }
         let client = configuration.brokers(instance: configuration.instance)
@@ -34,9 +34,12 @@ package struct OtherInstances: Sendable {
                 snapshots += try topic.list(shard: shard, reader, progress: {}).map(\.identity)
             }
             let journal = TopicPartition(topic: outputs.journal, partition: shard)
-            let last = try topics[journal.topic] ?? 0 > shard ? reader.lastJournalRecord(in: journal) : nil
-            // Without a journal, nothing shows whether a snapshot is the latest.
-            if snapshots.contains(where: { last == nil || $0.chain == last?.chain }) { continue }
+            let batches = try topics[journal.topic] ?? 0 > shard ? reader.batches(in: journal) : nil
+            var isCovered = false
+            for record in snapshots.compactMap(\.record) where !isCovered {
+                isCovered = try reader.canContinue(from: record, with: batches, to: known.offsets)
+            }
+            if isCovered { continue }
             names.formUnion(holders)
             shards.append(shard)
         }
@@ -61,6 +64,36 @@ package struct OtherInstances: Sendable {
             ? "make sure that it has snapshots.in_kafka: true too, and stop it cleanly once, which writes its copies"
             : "set snapshots.in_kafka: true on every instance, and restart that one first"
         return "\(place). To share them, \(throughKafka). Or stop it, and copy its snapshot files to \(folder). Then "
-            + "start rfmd again. If its disk is gone for good, see docs/operate/recover.md"
+            + "start rfmd again. If its disk is gone for good, or if that was this machine's former name, "
+            + "see docs/operate/recover.md"
+    }
+}
+
+extension LogReader {
+    fileprivate typealias Batches = (genesis: Digest, range: ClosedRange<UInt64>)
+
+    /// Returns the batches of the shard's current state that the journal holds, or nil if it has no record.
+    fileprivate func batches(in journal: TopicPartition) throws(TransportFailure) -> Batches? {
+        guard let last = try lastJournalRecord(in: journal) else { return nil }
+        let range = try range(of: journal)
+        let first = try firstCommitted(in: journal, from: range.first, end: range.end)?.value?
+            .withUnsafeBytes { JournalRecord($0) }
+        let oldest = first?.genesis.id == last.genesis.id ? min(first?.batch ?? 0, last.batch) : 0
+        return (last.genesis.id, oldest...last.batch)
+    }
+
+    /// Returns true if a snapshot has read up to the `committed` offsets, or if a replay can take it there.
+    fileprivate func canContinue(
+        from snapshot: JournalRecord, with batches: Batches?, to committed: [TopicPartition: Int64]
+    ) throws(TransportFailure) -> Bool {
+        if let batches, batches.genesis != snapshot.genesis.id || !batches.range.contains(snapshot.batch) {
+            return false
+        }
+        for (partition, end) in committed where partition.partition == snapshot.shard {
+            let offset = snapshot.offsets[partition.topic] ?? 0
+            if offset >= end { continue }
+            guard batches != nil, try range(of: partition).first <= offset else { return false }
+        }
+        return true
     }
 }

@@ -23,7 +23,7 @@ package final class Service: Sendable {
     let intake: IntakeStage?
     let pollers: Pollers
     private let intakeWatch: (any IntakeWatch)?
-    private let trimmer: JournalTrimmer
+    let trimmer: JournalTrimmer
     private let keeper: SnapshotKeeper
     let copying: SnapshotCopying
     let shardWatch = ShardWatch()

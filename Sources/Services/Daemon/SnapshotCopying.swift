@@ -71,8 +71,8 @@ final class SnapshotCopying: Sendable {
         do throws(TransportFailure) {
             guard try topic.lastWriter(of: shard, client.reader("trimmer")) == client.group else { return false }
         } catch {
-            if case .retriable = error { throw error }
             // A topic that this user may not read belongs to somebody else.
+            guard case .denied = error else { throw error }
             return false
         }
         hasFoundCopies.store(true, ordering: .relaxed)
@@ -86,9 +86,16 @@ final class SnapshotCopying: Sendable {
     private static let remedyOfMissingKey =
         "set snapshots.in_kafka: true on every instance or, to go without the copies, on none, and delete that topic"
 
-    var problems: [HealthProblem] {
+    /// `trimDenial` says why the brokers do not let this instance delete records, if they do not.
+    func problems(trimDenial: String?) -> [HealthProblem] {
         if hasFoundCopies.load(ordering: .relaxed) {
             return [HealthProblem(.snapshotCopiesFailing, missingKey, remedy: Self.remedyOfMissingKey)]
+        }
+        if copier != nil, let trimDenial {
+            let remedy = "grant the ACLs of 'rfmd validate --acls': until then, the topics grow and erased ids stay"
+            return [
+                HealthProblem(.snapshotCopiesFailing, "old copies cannot be deleted: \(trimDenial)", remedy: remedy)
+            ]
         }
         guard let failing = copier?.status.failing, let reason = failing.first?.reason else { return [] }
         let text = "the snapshots of \(failing.count.counted("shard")) cannot be copied to '\(topic.name)': \(reason)"

@@ -40,6 +40,7 @@ enum RestoreCommand {
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
         options.undoesImports = invocation.flags.contains("without-imports")
         let source = try RestoreSource(configuration, .terminal, options, snapshots: snapshots)
+        defer { source.fetchedCopies.discardUnused() }
         var files = try ServiceFileRestore(configuration, cluster: ports.id)
         let restore = try adding("Nothing was changed.") {
             let restore = try source.restore(file) { open in

@@ -311,6 +311,11 @@ package struct RestorePlan {
         }
         let place = time == .min ? "its oldest record" : time == .max ? "its end" : CivilTime.text(time)
         resumptions.append("\(topic): at \(place)\(positions.isEmpty || time == .max ? "" : Self.overlap)")
+        if isRecreated && needed != .min {
+            // The records cannot show which of the two has happened, and skipping new ones would be worse.
+            let since = CivilTime.text(earliestUnread(positions))
+            resumptions.append("\(topic) seems to be a new topic. If it has only lost its end, add --from \(since)")
+        }
         if options.isRecount { return }
         if positions.isEmpty {
             guard first.contains(where: { $0 > 0 }) else { return }

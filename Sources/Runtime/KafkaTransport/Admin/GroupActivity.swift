@@ -21,6 +21,9 @@ extension ClientOptions {
         let error = rd_kafka_committed(client.pointer, list.pointer, Self.timeout)
         if error != RD_KAFKA_RESP_ERR_NO_ERROR { throw TransportFailure(error, "committed offsets") }
         for (partition, name) in list.metadata { instances.lastCommitters[partition.partition] = name }
+        for (partition, offset, _) in PartitionList.elements(list.pointer) where offset >= 0 {
+            instances.offsets[partition] = offset
+        }
         return instances
     }
 

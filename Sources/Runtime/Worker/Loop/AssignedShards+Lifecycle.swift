@@ -72,7 +72,7 @@ extension AssignedShards {
             for active in shards { continueSnapshot(active) }
             source.wait(timeout: 5)
         }
-        if hasBrokers { writeLastCopies() }
+        if hasBrokers { writeLastCopies(until: until) }
     }
 
     /// Abandons the snapshots in progress and releases the records that were fetched but not applied.

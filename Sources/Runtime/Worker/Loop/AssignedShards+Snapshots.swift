@@ -26,11 +26,10 @@ extension AssignedShards {
 
     /// Has the newest snapshot of every shard copied to Kafka, so that the next owner has nothing to replay. A failure
     /// loses nothing, because the earlier copies and the journal remain.
-    func writeLastCopies() {
+    func writeLastCopies(until deadline: Int64) {
         guard let copier = ports.copier else { return }
         for active in shards { copier.hurry(shard: active.shard.index) }
-        let until = ports.clock.elapsed() + Limits.lastSnapshotMilliseconds
-        while shards.contains(where: { copier.isHurrying(shard: $0.shard.index) }) && ports.clock.elapsed() < until {
+        while shards.contains(where: { copier.isHurrying(shard: $0.shard.index) }) && ports.clock.elapsed() < deadline {
             session.control.statusStore.feedWatchdog()
             source.wait(timeout: 5)
         }

@@ -10,6 +10,7 @@ package final class JournalTrimmer: Housekeeper {
         /// The latest request for each shard.
         var requests: [Int32: CleanUp] = [:]
         var isStopping = false
+        var denial: String?
     }
 
     private let brokers: any Brokers
@@ -60,6 +61,9 @@ package final class JournalTrimmer: Housekeeper {
         wakeup.signal()
     }
 
+    /// Set from a deletion that the brokers have refused, as for a missing ACL, until the next one that succeeds.
+    package var denial: String? { state.withLock { $0.denial } }
+
     private func run() {
         while true {
             wakeup.wait(timeout: 60_000)
@@ -85,6 +89,11 @@ package final class JournalTrimmer: Housekeeper {
         let deletions = try request.prune(storage, trimmedInput: trimmedInput) { () throws(TransportFailure) in
             try copyLimit(request, admin)
         }
-        if !deletions.isEmpty { try admin.deleteRecords(before: deletions) }
+        if deletions.isEmpty { return }
+        do throws(TransportFailure) { try admin.deleteRecords(before: deletions) } catch {
+            if case .fatal(let text) = error { state.withLock { $0.denial = text } }
+            throw error
+        }
+        state.withLock { $0.denial = nil }
     }
 }

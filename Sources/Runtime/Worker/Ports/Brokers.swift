@@ -50,6 +50,8 @@ package struct GroupInstances: Sendable {
     package var members: [String] = []
     /// The instance that has committed each shard's latest batch. Releases up to 0.6.0 did not record that.
     package var lastCommitters: [Int32: String] = [:]
+    /// The committed offsets, where there are any.
+    package var offsets: [TopicPartition: Int64] = [:]
 
     package init() {}
 }

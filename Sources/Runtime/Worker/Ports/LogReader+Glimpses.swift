@@ -17,15 +17,18 @@ extension LogReader {
         return last
     }
 
-    /// Returns true if there is a committed record in `from..<end`.
-    func hasRecord(in partition: TopicPartition, from: Int64, end: Int64) throws(TransportFailure) -> Bool {
-        var isFound = false
+    /// Returns the first committed record in `from..<end`, and reads no further.
+    package func firstCommitted(
+        in partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void = {}
+    ) throws(TransportFailure) -> CopiedRecord? {
+        var first: CopiedRecord?
         do throws(TransportFailure) {
-            try readSkippingDeleted(partition, from: from, end: end, progress: {}) { _ throws(TransportFailure) in
-                isFound = true
+            try readSkippingDeleted(partition, from: from, end: end, progress: progress) {
+                record throws(TransportFailure) in
+                first = CopiedRecord(record)
                 throw .abort("one record is enough")
             }
-        } catch { if !isFound { throw error } }
-        return isFound
+        } catch { if first == nil { throw error } }
+        return first
     }
 }

@@ -31,11 +31,7 @@ extension LogReader {
         let range = try range(of: partition)
         let (from, end) = (max(from, range.first), min(end, range.end))
         if from >= end { return nil }
-        var first: RecordFingerprint?
-        try readSkippingDeleted(partition, from: from, end: end, progress: progress) {
-            first = first ?? RecordFingerprint($0)
-        }
-        return first
+        return try firstCommitted(in: partition, from: from, end: end, progress: progress).map(RecordFingerprint.init)
     }
 
     /// Compares a partition with `last`, the last record that was read below `offset`.

@@ -74,6 +74,7 @@ struct ShardRecovery {
         let journal = recoveryInputs.journal
         do throws(RecoveryError) {
             if journal.wasNeverCommitted && restore.listing.usable.isEmpty && recoveryInputs.committed.isEmpty {
+                try restore.listing.requireComplete()
                 return RecoveredShard(shard: try newShard(after: nil), point: .newGenesis)
             }
             let (shard, point) = try restoreCommittedState()

@@ -84,7 +84,7 @@ package struct UnservedShards {
             let (next, end) = (offsets[topic] ?? 0, ends[partition] ?? 0)
             guard next < end else { continue }
             // An idle shard commits no batch for transaction markers or aborted records.
-            if standstill.waitingSince == nil, try !reader.hasRecord(in: partition, from: next, end: end) {
+            if standstill.waitingSince == nil, try reader.firstCommitted(in: partition, from: next, end: end) == nil {
                 offsets[topic] = end
             } else {
                 count += end - next

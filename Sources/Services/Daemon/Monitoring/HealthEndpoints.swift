@@ -85,7 +85,7 @@ package final class HealthEndpoints: Sendable {
         metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
         metrics.otherProblems += service?.clock.problems ?? []
         metrics.otherProblems += service?.pollers.problems ?? []
-        metrics.otherProblems += service?.copying.problems ?? []
+        metrics.otherProblems += service?.copying.problems(trimDenial: service?.trimmer.denial) ?? []
         metrics.copies = service?.copying.copier?.status
         if let service, terms.describesCluster {
             (metrics.groupShards, metrics.unserved) = (service.environment.partitions, service.shardWatch.finding)
