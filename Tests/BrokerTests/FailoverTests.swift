@@ -91,6 +91,17 @@ extension BrokerTests {
             try second.awaitCurrentStatus("running; 1 shard, 10 customers")
         }
 
+        @Test(arguments: [false, true]) func anInstanceThatRefusesAShardReturnsItAtOnce(hasKey: Bool) throws {
+            let shop = try ShopOnMachines("refused")
+            shop.sessionSeconds = 280
+            let first = try shop.machine("a", hasKey: false).start()
+            try shop.awaitTrimmedJournal(first)
+            let second = try DaemonProcess(shop.machine("b", hasKey: hasKey).yaml)
+            #expect(try second.waitForExit() == 1)
+            try shop.order()
+            try shop.fixture.awaitDrained(first)
+        }
+
         /// The journal is lost in both cases. A new name alone must not keep the operator from learning the repair.
         @Test(arguments: [false, true]) func aRepairIsNamedOnlyIfThisFolderIsCurrent(isCurrent: Bool) throws {
             let shop = try ShopOnMachines("stale")
@@ -108,7 +119,7 @@ extension BrokerTests {
             let machine = try shop.machine("b", hasKey: false, like: .init(files: other, port: 0, yaml: ""))
             let daemon = try DaemonProcess(machine.yaml)
             #expect(try daemon.waitForExit() == 1)
-            #expect(daemon.log.contains("To repair this") == isCurrent, "\(daemon.log)")
+            #expect(daemon.log.contains(" repair=") == isCurrent, "\(daemon.log)")
             #expect(daemon.log.contains("instance 'a'") == !isCurrent, "\(daemon.log)")
         }
 

@@ -61,9 +61,10 @@ package struct OtherInstances: Sendable {
     package var advice: String {
         let throughKafka =
             isInKafka
-            ? "make sure that it has snapshots.in_kafka: true too, and stop it cleanly once, which writes its copies"
-            : "set snapshots.in_kafka: true on every instance, and restart that one first"
-        return "\(place). To share them, \(throughKafka). Or stop it, and copy its snapshot files to \(folder). Then "
+            ? "make sure that it has snapshots.in_kafka: true too"
+            : "set snapshots.in_kafka: true on every instance"
+        return "\(place). To share them, \(throughKafka), restart that one, and wait until it has logged "
+            + "snapshot_copied for these shards. Or stop it, and copy its snapshot files to \(folder). Then "
             + "start rfmd again. If its disk is gone for good, or if that was this machine's former name, "
             + "see docs/operate/recover.md"
     }

@@ -29,6 +29,8 @@ package final class GroupConsumer: RecordSource {
     private var queues: [TopicPartition: Queue] = [:]
     private var isClosed = false
     private let subscribedTopic: String
+    /// True from an assignment until its revocation, whether or not either has been acknowledged.
+    private var hasAssignment = false
     private static let leaveTimeoutMilliseconds: Int64 = 5_000
     /// The prober's success count when all brokers went down, or nil while they are reachable. Once the count rises,
     /// the brokers are back. Receiving a record is no proof, because the record may have been prefetched.
@@ -80,6 +82,7 @@ package final class GroupConsumer: RecordSource {
         _ error: rd_kafka_resp_err_t, _ client: OpaquePointer?,
         _ partitions: UnsafeMutablePointer<rd_kafka_topic_partition_list_t>?
     ) {
+        hasAssignment = error == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS
         switch error {
         case RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS:
             let assigned = partitions.map { PartitionList.elements($0).map(\.partition) } ?? []
@@ -176,18 +179,20 @@ package final class GroupConsumer: RecordSource {
         freeQueue.freeAll()
     }
 
-    /// librdkafka keeps a static member in the group when it closes, but not when it unsubscribes.
+    /// librdkafka keeps a static member in the group when it closes, but not when it unsubscribes. That works only
+    /// between rebalances, so one that is under way is completed first.
     package func leave() {
-        guard rd_kafka_unsubscribe(client.pointer) == RD_KAFKA_RESP_ERR_NO_ERROR else { return }
-        unassign()
         let deadline = TrustedClock.monotonic() + GroupConsumer.leaveTimeoutMilliseconds
+        var isSubscribed = true
         // The library sends the request, and forgets the member's id, once the revocation has been acknowledged.
         while hasMemberID && TrustedClock.monotonic() < deadline {
-            switch poll(timeout: 20) {
-            case .assigned?, .revoked?: unassign()
-            case .failed?: return
-            case .connection?, nil: break
-            }
+            while let event = poll(timeout: 20) { if case .failed = event { return } }
+            unassign()
+            guard isSubscribed && hasAssignment else { continue }
+            // This acknowledges an assignment whose recovery has not finished.
+            try? assign([:])
+            rd_kafka_unsubscribe(client.pointer)
+            isSubscribed = false
         }
         // Destroying the client would drop a request that is still queued. The coordinator answers this one after it.
         _ = try? client.committed([TopicPartition(topic: subscribedTopic, partition: 0)], timeout: 1_000)

@@ -41,7 +41,10 @@ final class WorkerSession {
         let hadUncommittedWork = context.committer.hasBatchInFlight || shards?.hasPendingWork == true
         shards?.releaseResources()
         stage = .ended
-        if context.options.leavesGroup { context.member.leaveIfEnding(after: failure) }
+        var leavesGroup = context.options.leavesGroup
+        // Another instance may have the snapshots, and would otherwise get the shard only after the session timeout.
+        if case .refused(_, .shard?)? = failure { leavesGroup = true }
+        if leavesGroup { context.member.leaveIfEnding(after: failure) }
         context.close()
         return (failure, hadUncommittedWork)
     }
