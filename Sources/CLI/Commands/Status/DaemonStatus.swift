@@ -178,7 +178,7 @@ struct DaemonStatus {
                     ? intakeSummary
                     : !terms.describesCluster
                         ? "starting"
-                        : failedChecks.isEmpty
+                        : failedChecks.isEmpty && !lacksIntake
                             ? "running in another process of the group" : "not running in this process",
             ])
         }
@@ -240,10 +240,13 @@ struct DaemonStatus {
         results.map { "\(DaemonStatus.number(scraped[name, $0])) \($0)" }.joined(separator: ", ")
     }
 
+    private var lacksIntake: Bool { scraped["group_shards"] != nil && scraped["unserved_lag_records"] == nil }
+
     /// Says which shards `own` covers, unless this process has them all, and adds what waits for the others.
     private func groupLag(own: String) -> String {
         guard let all = scraped["group_shards"], let shards = scraped["shards"] else { return own }
-        guard let waiting = scraped["unserved_lag_records"] else { return "not known: nobody serves the intake" }
+        if lacksIntake { return "not known: nobody serves the intake" }
+        let waiting = scraped["unserved_lag_records"] ?? 0
         let text = shards > 0 && shards < all ? "\(own), in \(Int(shards)) of \(Int(all)) shards" : own
         guard let unserved = scraped["unserved_shards"], unserved > 0 else { return text }
         return "\(DaemonStatus.counted(waiting, "record")) in \(DaemonStatus.counted(unserved, "shard")) that nobody "

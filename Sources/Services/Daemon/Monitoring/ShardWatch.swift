@@ -50,7 +50,8 @@ final class ShardWatch: Sendable {
     /// A rebalance counts, because it waits for a dead member. A recovery or an outage does not, because the readiness
     /// then says why nothing is served.
     private static func isWatching(_ status: WorkerStatus) -> Bool {
-        (status.phase == .running || status.phase == .joining) && status.connectionProblem == nil
+        if status.connectionProblem != nil || status.awaitsTransactions { return false }
+        return status.phase == .running || status.phase == .joining
     }
 
     func stop() { thread.requestStop() }
@@ -67,8 +68,8 @@ extension UnservedShards.Finding {
 
     var problems: [HealthProblem] {
         let remedy =
-            "see 'rfmd status' on the other instances: what a dead one had moves after session.timeout.ms, "
-            + "but not what a stuck one has"
+            "if an instance has died, the others take over after session.timeout.ms. If this lasts longer, run "
+            + "'rfmd status' on each instance, and restart the one that is stuck"
         return text.map { [HealthProblem(.shardsUnserved, $0, remedy: remedy)] } ?? []
     }
 }
