@@ -50,8 +50,8 @@ ALONE = {"ValidateAndReplay", "EndToEndBench", "Chaos", "WallClockTime", "EmptyD
 # These start first, so that the jobs end together. Add what the table shows to be slow.
 SLOW = {
     "IntakePipeline", "IdentityCommands", "DeliverFaults", "IdentityKills", "BrokerOutages", "OrderImport",
-    "ContactLedgerRecovery", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial",
-    "Failover", "Repairs", "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract", "ServeTests",
+    "ContactLedgerRecovery", "TransactionFailures", "StartupErrors", "RandomKills", "Tutorial", "Failover",
+    "Repairs", "RecountCommand", "RestoreCommand", "RulesChanges", "CrashPoints", "BrokerContract", "ServeTests",
     "DaemonTests", "CockpitTests", "OracleTests", "DemoTests", "EngineTests", "SimulatorTests",
 }
 SEEDS = 5_000

@@ -84,11 +84,8 @@ package struct SnapshotTopic: SnapshotCopies {
     /// Returns the group that has written the last record of a shard's partition, or nil if no rfmd has.
     package func lastWriter(of shard: Int32, _ reader: any LogReader) throws(TransportFailure) -> String? {
         let (first, end) = try reader.range(of: partition(shard))
-        var writer: String?
-        try reader.readSkippingDeleted(partition(shard), from: max(first, end - 1), end: end, progress: {}) {
-            writer = CopyRecordKey($0.key)?.group
-        }
-        return writer
+        let last = try reader.firstCommitted(in: partition(shard), from: max(first, end - 1), end: end)
+        return last?.withBytes { key, _ in CopyRecordKey(key)?.group }
     }
 
     /// Throws if another group writes to the partition, because each would delete the other's copies.

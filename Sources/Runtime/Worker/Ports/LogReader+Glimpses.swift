@@ -9,9 +9,9 @@ extension LogReader {
         // Markers and aborted records take up offsets too.
         while last == nil && unread > first {
             let from = max(first, unread - step)
-            try readSkippingDeleted(journal, from: from, end: unread, progress: {}) {
-                last = $0.value.flatMap { JournalRecord($0) } ?? last
-            }
+            try readSkippingDeleted(
+                journal, from: from, end: unread, progress: {},
+                body: { last = $0.value.flatMap { JournalRecord($0) } ?? last })
             (unread, step) = (from, 4 * step)
         }
         return last

@@ -8,9 +8,10 @@ import Worker
 
 final class FailoverBench {
     private let workload: Workload
+    /// It is declared first so that it closes before the broker stops.
+    private let producer: WorkloadProducer
     private let broker: BenchBroker
     private let topic: String
-    private let producer: WorkloadProducer
     private var written = 0
 
     /// The default of `session.timeout.ms`, for which a stopped instance would otherwise keep its shards.
