@@ -239,7 +239,8 @@ private func usageError(_ arguments: String...) -> String {
         #expect(
             try bashCompletions("bench", "") == [
                 "engine", "decode", "workers", "snapshot", "restore", "deadlines", "questions", "exports", "fit",
-                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup", "edit",
+                "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup", "failover",
+                "edit",
             ])
         #expect(try bashCompletions("dlq", "") == ["list", "show", "replay"])
         #expect(try bashCompletions("run", "") == [])
