@@ -78,9 +78,7 @@ private final class Partition: LogReader, PlainSink {
     }
 
     private func publish(_ identity: SnapshotIdentity) throws {
-        let sink = try storage.beginFile(identity)
-        for chunk in chunks(identity.batch) { chunk.withUnsafeBytes(sink.writeCopy) }
-        try sink.publishAndWait()
+        try storage.publish(identity, chunks(identity.batch))
     }
 
     private func copy(_ identity: SnapshotIdentity, now: Int64 = 0, to other: Partition? = nil) throws {

@@ -57,9 +57,7 @@ import Threads
 
     private final class NoOpObserver: WorkerObserver, Housekeeper {
         func observe(_ event: WorkerEvent, worker: Int) {}
-        func cleanUp(
-            group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-        ) {}
+        func cleanUp(_ request: CleanUp) {}
     }
 
     @Test func clientCallbacksAreServedBeforeAndAfterRecovery() throws {

@@ -57,17 +57,6 @@ package enum BacklogCheck {
     private static func hasRecord(
         _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: any TopicReader
     ) throws(TransportFailure) -> Bool {
-        var isFound = false
-        let noProgress: () throws(TransportFailure) -> Void = {}
-        do throws(TransportFailure) {
-            try reader.readSkippingDeleted(
-                partition, from: offsets.lowerBound, end: offsets.upperBound, progress: noProgress
-            ) {
-                (_: RawRecord) throws(TransportFailure) in
-                isFound = true
-                throw .abort("one record is enough")
-            }
-        } catch { if !isFound { throw error } }
-        return isFound
+        try reader.firstCommitted(in: partition, from: offsets.lowerBound, end: offsets.upperBound) != nil
     }
 }

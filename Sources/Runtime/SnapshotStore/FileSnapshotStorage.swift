@@ -180,11 +180,9 @@ package final class FileSnapshotSink: SnapshotSink {
     /// because it polls instead of blocking.
     package func waitUntilDone() { writer.waitUntilDone() }
 
-    /// Queues a copy of a chunk, once the writer has room for it.
-    func writeCopy(_ bytes: UnsafeRawBufferPointer) {
+    /// Queues a chunk, once the writer has room for it.
+    func waitAndWrite(_ chunk: ByteBuffer) {
         while pending > Limits.snapshotBufferBytes && failure == nil { usleep(1_000) }
-        let chunk = ByteBuffer(capacity: bytes.count)
-        chunk.append(contentsOf: bytes)
         write(chunk)
     }
 

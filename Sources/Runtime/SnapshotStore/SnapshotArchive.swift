@@ -20,9 +20,7 @@ package enum SnapshotArchive {
             rmdir(folder)
         }
         let sink = try storage.beginFile(identity)
-        while sink.failure == nil, let chunk = next() {
-            withExtendedLifetime(chunk) { sink.writeCopy(chunk.bytes) }
-        }
+        while sink.failure == nil, let chunk = next() { sink.waitAndWrite(chunk) }
         try sink.publishAndWait()
         let written = "\(folder)/\(SnapshotName(identity).text)"
         if !FileReplacement.rename(written, to: path) {

@@ -34,9 +34,6 @@ package struct WorkerOptions: Sendable {
     /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
     /// intervals plus one second.
     package var fencingTimeoutMilliseconds: Int64 = 7_000
-    /// Whether the worker leaves the group when it ends, so that another instance takes over at once. That needs the
-    /// state in Kafka. Otherwise the shards should wait for this instance, which has their snapshots.
-    package var leavesGroup = false
     /// The bootstrap servers to use when an error message suggests a command.
     package var bootstrap = "BROKER"
 

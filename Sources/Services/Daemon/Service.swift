@@ -116,7 +116,6 @@ package final class Service: Sendable {
             options.editing = live.editing
             options.bootstrap = client.address
             options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
-            options.leavesGroup = settings.snapshots.isInKafka
             var ports = WorkerPorts(
                 source: { () throws(TransportFailure) in
                     try client.consumer(

@@ -14,9 +14,7 @@ final class OlderEngineWorker {
     private let worker: Worker
 
     private final class NoOpPorts: Housekeeper, WorkerObserver {
-        func cleanUp(
-            group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-        ) {}
+        func cleanUp(_ request: CleanUp) {}
 
         func observe(_ event: WorkerEvent, worker: Int) {}
     }

@@ -208,24 +208,18 @@ package final class BackupCut {
         return positions
     }
 
-    /// Returns the fingerprint of the last record before `offset`. It searches backwards in growing steps, because
-    /// transaction markers and aborted records take up offsets too.
+    /// Returns the fingerprint of the last record before `offset`.
     private func fingerprint(before offset: Int64, in partition: TopicPartition) throws(TransportFailure)
         -> RecordFingerprint?
     {
         let range = try reader.range(of: partition)
-        var last: CopiedRecord?
-        var from = offset
-        while last == nil && from > range.first && offset <= range.end {
-            from = max(range.first, offset - 16 * (offset - from + 1))
-            try reader.readSkippingDeleted(
-                partition, from: from, end: offset, progress: {}, body: { last = CopiedRecord($0) })
+        var last: RecordFingerprint?
+        if offset <= range.end {
+            last = try reader.lastCommitted(in: partition, from: range.first, end: offset) { RecordFingerprint($0) }
         }
         // The state's own fingerprint takes precedence. If the topic has been recreated, a record of the new one would
         // make a restore resume at the old offset.
-        guard var read = lastRecordRead(in: partition), read.offset < offset else {
-            return last.map(RecordFingerprint.init)
-        }
+        guard var read = lastRecordRead(in: partition), read.offset < offset else { return last }
         // The time of an expired record would take a restore that resumes by time needlessly far back.
         if last == nil && offset <= range.end { read.timestamp = nil }
         return read

@@ -1,4 +1,5 @@
 // Turns a copy from the topic back into a snapshot file.
+import Model
 import Worker
 
 extension FileSnapshotStorage {
@@ -10,7 +11,12 @@ extension FileSnapshotStorage {
         let sink = try beginFile(copy.identity)
         defer { waitForWriters() }
         defer { sink.drop() }
-        if let failure = try topic.load(copy, reader, progress: {}, body: sink.writeCopy) { return failure }
+        func write(_ bytes: UnsafeRawBufferPointer) {
+            let chunk = ByteBuffer(capacity: bytes.count)
+            chunk.append(contentsOf: bytes)
+            sink.waitAndWrite(chunk)
+        }
+        if let failure = try topic.load(copy, reader, progress: {}, body: write) { return failure }
         try sink.publishAndWait()
         return nil
     }

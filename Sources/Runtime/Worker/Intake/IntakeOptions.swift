@@ -28,7 +28,7 @@ package struct IntakeOptions: Sendable {
     /// The shards' rules, which declare the consents.
     package var rules: Version?
     package var watch = SourceWatch.Options()
-    /// Whether the intake leaves its group when it ends, like `WorkerOptions.leavesGroup`.
+    /// Whether the intake leaves its group when it ends, as the workers do if the state is kept in Kafka.
     package var leavesGroup = false
     /// The time limit for committing a transaction, in ms.
     package var commitMilliseconds = Limits.commitMilliseconds

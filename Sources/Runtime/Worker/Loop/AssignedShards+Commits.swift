@@ -65,10 +65,11 @@ extension AssignedShards {
             guard let offset = report.journalOffsets[active.shard.index] else { continue }
             active.noteCommitted(offset: offset)
             if active.takeCleanupDue() {
-                ports.housekeeper.cleanUp(
+                let request = CleanUp(
                     group: options.group, shard: active.shard.index, genesis: active.shard.genesis.id,
                     keep: options.snapshotsKept, journal: session.journal(of: active.shard.index),
                     offsets: active.journalOffsets)
+                ports.housekeeper.cleanUp(request)
             }
         }
     }

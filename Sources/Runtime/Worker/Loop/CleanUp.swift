@@ -2,7 +2,7 @@
 import Codec
 import Model
 
-/// The arguments of `Housekeeper.cleanUp`.
+/// A worker's request to its `Housekeeper`.
 package struct CleanUp: Sendable {
     package enum CopyLimit {
         /// The shard has no copies in Kafka, so the local snapshots alone decide.
@@ -15,10 +15,14 @@ package struct CleanUp: Sendable {
 
     package let group: String
     package let shard: Int32
+    /// The id of the record that began the current state. Snapshots from before a rebuild have a different id, and do
+    /// not count towards `keep`.
     package let genesis: Digest
+    /// How many of the newest snapshot files are kept.
     let keep: Int
-    let journal: TopicPartition
-    let offsets: [UInt64: Int64]
+    package let journal: TopicPartition
+    /// Maps batch numbers to offsets in `journal`, for the batches that the worker knows.
+    package let offsets: [UInt64: Int64]
 
     package init(
         group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]

@@ -46,12 +46,8 @@ package final class JournalTrimmer: Housekeeper {
         SystemThread.detached("trimmer") { [self] in run() }
     }
 
-    package func cleanUp(
-        group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-    ) {
-        let request = CleanUp(
-            group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
-        state.withLock { $0.requests[shard] = request }
+    package func cleanUp(_ request: CleanUp) {
+        state.withLock { $0.requests[request.shard] = request }
         wakeup.signal()
     }
 

@@ -41,7 +41,8 @@ final class WorkerSession {
         let hadUncommittedWork = context.committer.hasBatchInFlight || shards?.hasPendingWork == true
         shards?.releaseResources()
         stage = .ended
-        var leavesGroup = context.options.leavesGroup
+        // With the state in Kafka, any instance can take over at once. Otherwise the shards wait for their snapshots.
+        var leavesGroup = context.ports.copier != nil
         // Another instance may have the snapshots, and would otherwise get the shard only after the session timeout.
         if case .refused(_, .shard?)? = failure { leavesGroup = true }
         if leavesGroup { context.member.leaveIfEnding(after: failure) }

@@ -5,14 +5,19 @@ extension LogReader {
     /// Returns the last committed record of a shard's journal, or nil if it has none.
     package func lastJournalRecord(in journal: TopicPartition) throws(TransportFailure) -> JournalRecord? {
         let (first, end) = try range(of: journal)
-        var (last, unread, step): (JournalRecord?, Int64, Int64) = (nil, end, 16)
-        // Markers and aborted records take up offsets too.
-        while last == nil && unread > first {
-            let from = max(first, unread - step)
-            try readSkippingDeleted(
-                journal, from: from, end: unread, progress: {},
-                body: { last = $0.value.flatMap { JournalRecord($0) } ?? last })
-            (unread, step) = (from, 4 * step)
+        return try lastCommitted(in: journal, from: first, end: end) { $0.value.flatMap { JournalRecord($0) } }
+    }
+
+    /// Returns the value of the last committed record in `from..<end` for which `decode` returns one. It searches
+    /// backwards in growing steps, because transaction markers and aborted records take up offsets too.
+    package func lastCommitted<Value>(
+        in partition: TopicPartition, from first: Int64, end: Int64, decode: (RawRecord) -> Value?
+    ) throws(TransportFailure) -> Value? {
+        var last: Value?
+        var from = end
+        while last == nil && from > first {
+            from = max(first, end - 16 * (end - from + 1))
+            try readSkippingDeleted(partition, from: from, end: end, progress: {}, body: { last = decode($0) ?? last })
         }
         return last
     }

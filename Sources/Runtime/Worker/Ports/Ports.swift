@@ -379,12 +379,8 @@ package enum CommitOutcome: Equatable, Sendable {
 /// Cleans up after a snapshot by deleting old snapshot files and then trimming the journal. Its methods never block,
 /// because another thread does the work.
 package protocol Housekeeper: AnyObject, Sendable {
-    /// Keeps a shard's newest `keep` snapshots, and trims the journal up to the oldest remaining snapshot. `offsets`
-    /// maps batch numbers to offsets in `journal`, for the batches known to the caller. `genesis` is the id of the
-    /// record that began the current state. Snapshots from before a rebuild have a different id and do not count
-    /// towards `keep`.
-    func cleanUp(
-        group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64])
+    /// Deletes what `CleanUp.prune` finds to be no longer needed.
+    func cleanUp(_ request: CleanUp)
 }
 
 extension TransactionSink {

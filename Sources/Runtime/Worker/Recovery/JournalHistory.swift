@@ -106,7 +106,7 @@ struct JournalHistory {
 extension JournalHistory {
     /// Creates a journal that has only a snapshot's own batch.
     init(only snapshot: SnapshotIdentity) {
-        guard let record = snapshot.journalRecord.withUnsafeBytes({ JournalRecord($0) }) else { return }
+        guard let record = snapshot.record else { return }
         entries = [Entry(record: record, bytes: snapshot.journalRecord, offset: 0)]
     }
 }

@@ -38,9 +38,7 @@ final class WorkerRun {
 
     /// Skips the clean-up of old snapshots, because the whole folder is removed when the benchmark ends.
     private final class NoOpHousekeeper: Housekeeper {
-        func cleanUp(
-            group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-        ) {}
+        func cleanUp(_ request: CleanUp) {}
     }
 
     static let group = "bench"

@@ -332,11 +332,9 @@ final class MutantHousekeeper: Housekeeper, @unchecked Sendable {
         self.world = world
     }
 
-    func cleanUp(
-        group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-    ) {
-        if let newest = offsets.values.max() { world.cluster.log(journal).delete(before: newest) }
-        real.cleanUp(group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
+    func cleanUp(_ request: CleanUp) {
+        if let newest = request.offsets.values.max() { world.cluster.log(request.journal).delete(before: newest) }
+        real.cleanUp(request)
     }
 }
 
@@ -354,13 +352,11 @@ final class StaleHousekeeper: Housekeeper, @unchecked Sendable {
         self.process = process
     }
 
-    func cleanUp(
-        group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-    ) {
-        let isNew = newest[journal] == nil
-        newest[journal] = offsets.values.max()
-        real.cleanUp(group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
-        if isNew { watch(journal) }
+    func cleanUp(_ request: CleanUp) {
+        let isNew = newest[request.journal] == nil
+        newest[request.journal] = request.offsets.values.max()
+        real.cleanUp(request)
+        if isNew { watch(request.journal) }
     }
 
     private func watch(_ journal: TopicPartition) {

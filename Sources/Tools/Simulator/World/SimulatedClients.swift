@@ -368,16 +368,12 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
         executor = SimulatedExecutor("\(process.name) trimmer", world, process)
     }
 
-    func cleanUp(
-        group: String, shard: Int32, genesis: Digest, keep: Int, journal: TopicPartition, offsets: [UInt64: Int64]
-    ) {
-        let cleanUp = CleanUp(
-            group: group, shard: shard, genesis: genesis, keep: keep, journal: journal, offsets: offsets)
+    func cleanUp(_ request: CleanUp) {
         executor.run { [unowned self] in
             // The intake's events are trimmed only when `erasure` is configured.
             let trimmedInput = world.options.hasIdentity ? World.outputs.events : nil
-            let deletions = try? cleanUp.prune(storage, trimmedInput: trimmedInput) { () throws(TransportFailure) in
-                try copyLimit(of: cleanUp)
+            let deletions = try? request.prune(storage, trimmedInput: trimmedInput) { () throws(TransportFailure) in
+                try copyLimit(of: request)
             }
             guard let deletions, !deletions.isEmpty else { return }
             process.crashPoint("trim")
@@ -387,7 +383,7 @@ final class SimulatedHousekeeper: Housekeeper, @unchecked Sendable {
                     switch log.partition.topic {
                     case World.outputs.events: world.statistics[.trimmedEvents] += 1
                     case World.outputs.snapshots: if offset > log.start { world.statistics.trimmedCopies += 1 }
-                    default: world.trace.record(world.scheduler.now, "\(journal): trimmed before \(offset)")
+                    default: world.trace.record(world.scheduler.now, "\(request.journal): trimmed before \(offset)")
                     }
                     log.delete(before: offset)
                 }

@@ -181,7 +181,6 @@ final class SimulatedProcess: @unchecked Sendable {
             version: world.versions[version], emitFrom: options.emitFrom, snapshotInterval: options.snapshotEvery,
             snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
-        workerOptions.leavesGroup = options.copies != nil
         workerOptions.editing = world.editPublisher.rules(version)
         if world.mutation == .holdoutByShardCount && world.statistics.restores > 0 {
             for index in workerOptions.version.playbooks.indices {
