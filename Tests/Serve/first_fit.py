@@ -143,6 +143,9 @@ def test_a_fit_without_statistics_replaces_none_that_has_them(shop: Shop) -> Non
     rungs = [{"name": "gone", "when": "churn_risk > 0.999"}, *LADDER[0]["rungs"]]
     till = open_shop(shop, [{"name": "tier", "rungs": rungs}])
     till.go_to(START + 100 * DAY)
+    # A fit is made as of the last committed batch, and the daemon is ready before it has committed the new time.
+    today = instant(START + 100 * DAY).partition("T")[0]
+    shop.wait_for("the new time", lambda: today in shop.rfmd("fit --output -", None))
     shop.rfmd("fit --apply")
     # The model still has its customers, but the statistics count only those of the last 365 days.
     till.go_to(START + 400 * DAY)
