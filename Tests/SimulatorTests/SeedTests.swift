@@ -143,6 +143,29 @@ import Testing
         }
     }
 
+    /// The cluster is lost after a crash, and the snapshots were written in the middle of a chain of merges. The manual
+    /// asks the operator to repeat the latest merges then, which the simulated one does not do.
+    @Test func aMergeSurvivesSnapshotsOfDifferentAges() {
+        let outcome = Simulation.run(1_120_000_576)
+        withKnownIssue("a snapshot names only the ids that have joined, so the rest of the chain is not merged again") {
+            #expect(outcome.passed, "\(outcome.violations)")
+        } when: {
+            outcome.violations.count == 1
+                && outcome.violations[0].hasPrefix("a1 ends with the orders [[1770940802403, 7700], ")
+        }
+    }
+
+    /// Seconds after the first start, a machine whose clock is an hour behind announces an order. A fit follows.
+    @Test func aFitIsAnnouncedAlthoughAClockWasBehindTheFirstStart() {
+        let outcome = Simulation.run(1_120_003_832)
+        withKnownIssue("while a shard's clock is before emit_from, its timers and versions count as backfill") {
+            #expect(outcome.passed, "\(outcome.violations)")
+        } when: {
+            outcome.violations.count == 1
+                && outcome.violations[0].hasPrefix("a broken chain, as ladder worth was 'top' and not 'safe'")
+        }
+    }
+
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.
     @Test func everyKindOfFaultOccurs() {
         var all = Statistics()
