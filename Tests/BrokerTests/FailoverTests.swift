@@ -163,6 +163,42 @@ extension BrokerTests {
             #expect(!machine.health().contains("snapshot_copies_failing"))
         }
 
+        @Test func oldCopiesThatMayNotBeDeletedAreAProblemUntilTheyMay() throws {
+            let cluster = try TestCluster(
+                brokers: 1,
+                settings: [
+                    ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+                    ("allow.everyone.if.no.acl.found", "true"),
+                ])
+            try cluster.start()
+            let shop = try ShopOnMachines("undeletable", cluster: cluster)
+            let topic = shop.fixture.outputs.snapshots
+            func changeACLs(_ arguments: String...) throws {
+                let common = ["--bootstrap-server", cluster.bootstrap, "--topic", topic]
+                let run = try Kafka.tool(
+                    "kafka-run-class.sh", ["org.apache.kafka.tools.AclCommand"] + common + arguments)
+                try #require(run.status == 0, "\(run.errorText)")
+            }
+            try changeACLs("--add", "--allow-principal", "User:*", "--operation", "All")
+            try changeACLs("--add", "--deny-principal", "User:*", "--operation", "Delete")
+            let machine = try shop.machine("a")
+            let daemon = try machine.start()
+            func trade(until description: String, _ isDone: () throws -> Bool) throws {
+                try wait(for: description, seconds: 120, context: daemon.log) {
+                    try shop.order()
+                    usleep(200_000)
+                    return try isDone()
+                }
+            }
+            try trade(until: "the problem") { machine.health().contains("old copies cannot be deleted") }
+            #expect(try shop.logStarts(of: topic) == [0, 0])
+            try changeACLs("--remove", "--force", "--deny-principal", "User:*", "--operation", "Delete")
+            try trade(until: "the old copies and the problem to go") {
+                try !shop.logStarts(of: topic).contains(0) && !machine.health().contains("snapshot_copies_failing")
+            }
+            try daemon.stop()
+        }
+
         @Test func theFilesOfAShardThatHasMovedDoNotOutlastAnErasure() throws {
             let shop = try ShopOnMachines("moved")
             (shop.fixture.hasErasure, shop.readsThroughIntake) = (true, true)

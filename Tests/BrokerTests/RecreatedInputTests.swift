@@ -54,11 +54,16 @@ extension BrokerTests {
             return daemon
         }
 
-        private func recreateInput() throws {
+        private func replaceTopic(configuration: [(String, String)] = []) throws {
             try fixture.cluster.delete(input)
             try wait(for: "the topic to be recreated", seconds: 30) {
-                (try? fixture.cluster.create([input], partitions: fixture.partitions)) != nil
+                (try? fixture.cluster.create([input], partitions: fixture.partitions, configuration: configuration))
+                    != nil
             }
+        }
+
+        private func recreateInput() throws {
+            try replaceTopic()
             try fixture.producer().send(orders(of: new, hoursAgo: 2), to: input)
         }
 
@@ -119,6 +124,26 @@ extension BrokerTests {
             let recounted = try start()
             try awaitCustomers(new)
             try recounted.stop()
+        }
+
+        /// Each batch of orders is an hour later than the one before, so it closes a segment for the broker's cleaner.
+        @Test func aSourceWhoseReadRecordsWereCompactedIsAccepted() throws {
+            usesIntake = true
+            try replaceTopic(configuration: [
+                ("cleanup.policy", "compact"), ("segment.ms", "1000"), ("min.cleanable.dirty.ratio", "0"),
+            ])
+            try fixture.producer().send(orders(of: former, hoursAgo: 2), to: input)
+            let first = try start()
+            try awaitCustomers(former)
+            try first.stop()
+            try fixture.producer().send(orders(of: former, hoursAgo: 1), to: input)
+            try fixture.producer().send(orders(of: new, hoursAgo: 0), to: input)
+            try wait(for: "the read records to be compacted", seconds: 120) {
+                try fixture.read(input).count == former.count + new.count
+            }
+            let second = try start()
+            try awaitCustomers(former + new)
+            try second.stop()
         }
 
         /// The offsets after the last record hold markers and an aborted record. Then retention deletes that record.

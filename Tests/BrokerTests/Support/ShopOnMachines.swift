@@ -37,8 +37,8 @@ final class ShopOnMachines {
     var sessionSeconds = 6
     var readsThroughIntake = false
 
-    init(_ label: String) throws {
-        fixture = try DaemonFixture(label)
+    init(_ label: String, cluster: TestCluster? = nil) throws {
+        fixture = try DaemonFixture(label, cluster: cluster)
         fixture.hasCopies = true
         producer = try fixture.producer()
     }
