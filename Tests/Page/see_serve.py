@@ -1,5 +1,6 @@
 """Checks what the page suggests under `rfmd serve` on the embedded log."""
 
+import json
 import re
 
 import server
@@ -61,6 +62,6 @@ def own_serve_operations(place: Place) -> None:
 def own_serve_catalogs(place: Place) -> None:
     """Only the table of shards, which the embedded log does not get, may name them."""
     for language in ("en", "zh-CN"):
-        lines = (server.PAGE / f"{language}.json").read_text().splitlines()
-        found = [line for line in lines if FOREIGN.search(line) and not line.startswith(' "shard')]
+        texts = json.loads((server.PAGE / f"{language}.json").read_text())
+        found = [text for key, text in texts.items() if FOREIGN.search(str(text)) and not key.startswith("shard")]
         expect(not found, f"these texts assume Kafka: {found}")
