@@ -35,6 +35,28 @@ extension BrokerTests {
             return (fixture, daemon, try fixture.events())
         }
 
+        /// An open transaction keeps the read waiting. Each poll takes a second, and a read gives up after 180 of them.
+        @Test func aReadEndsSoonAfterItsTopicIsDeleted() throws {
+            let fixture = try DaemonFixture("deleted-read", partitions: 1)
+            let producer = try TestProducer(fixture.cluster.bootstrap, transactionalID: "\(fixture.name).shop")
+            try producer.begin()
+            try producer.send([NewRecord("c", "{}")], to: fixture.inputs[0])
+            let (reader, partition) = (
+                try fixture.brokers.reader(), TopicPartition(topic: fixture.inputs[0], partition: 0)
+            )
+            defer { reader.close() }
+            var polls = 0
+            func deleteAndCount() throws(TransportFailure) {
+                polls += 1
+                if polls == 2 { try? delete(fixture) }
+                if polls > 40 { throw .abort("the read is still waiting") }
+            }
+            let failure = #expect(throws: TransportFailure.self) {
+                try reader.read(partition, from: 0, end: 1, progress: deleteAndCount, body: { _ in })
+            }
+            #expect(failure?.text.contains("has disappeared") == true, "\(failure?.text ?? "")")
+        }
+
         private func expectRefusal(_ daemon: DaemonProcess, _ fixture: DaemonFixture, _ before: [StoredRecord]) throws {
             #expect(try daemon.waitForExit(seconds: 90) == 1)
             for part in [fixture.inputs[0], "deleted and recreated"] {

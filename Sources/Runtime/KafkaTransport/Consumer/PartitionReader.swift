@@ -13,6 +13,8 @@ package final class PartitionReader: TopicReader {
     /// The maximum number of consecutive polls without a record, each of up to a second. This bounds the wait for an
     /// open transaction, and the retries of a fetch that keeps failing.
     private static let maxIdlePolls = 180
+    /// librdkafka goes on waiting for a topic that has been deleted, so a read asks the brokers after so many idle polls.
+    private static let idlePollsPerCheck = 10
 
     /// With `endsAtLastStableOffset`, a range ends before any open transaction, so that reading it never waits for one.
     package init(_ options: ClientOptions, name: String, endsAtLastStableOffset: Bool = false) throws(TransportFailure)
@@ -110,6 +112,9 @@ package final class PartitionReader: TopicReader {
                 throw .retriable("timed out reading \(partition) at offset \(position)\(lastError)")
             }
             try progress()
+            if (idlePolls + 1).isMultiple(of: PartitionReader.idlePollsPerCheck), isMissing(partition) {
+                throw .retriable("\(partition) has disappeared while it was being read")
+            }
             guard let message = rd_kafka_consumer_poll(client.pointer, 1_000) else {
                 idlePolls += 1
                 continue
@@ -122,6 +127,11 @@ package final class PartitionReader: TopicReader {
             lastError = isFailure ? ": \(String(cString: rd_kafka_err2str(code)))" : ""
             position = try handle(message, partition, position, end, body)
         }
+    }
+
+    private func isMissing(_ partition: TopicPartition) -> Bool {
+        do { _ = try queryOffset(.first, partition) } catch { if case .missing = error { return true } }
+        return false
     }
 
     /// Handles one polled message, and returns the next offset to read.
