@@ -177,7 +177,10 @@ public enum Simulation {
             let isDamaged = world.options.copies == nil && world.disk.wipes + world.disk.flippedBits > 0
             guard let cockpit, !world.waives(.damagedSnapshot, if: isDamaged) else { return true }
             let startedAt = scheduler.now
-            if runScheduler(until: startedAt + 120_000, { cockpit.hasCaughtUp }) { return true }
+            // If retention has deleted records after the newest copy, a cockpit on another machine needs the next one.
+            let hasRetention = world.options.faults.contains { $0 == .retention || $0 == .unreadDeleted }
+            let patience = 120_000 + (hasRetention ? world.options.copies?.schedule.interval ?? 0 : 0)
+            if runScheduler(until: startedAt + patience, { cockpit.hasCaughtUp }) { return true }
             report("the cockpit did not catch up within \(scheduler.now - startedAt) ms: \(cockpit.progressSummary)")
             return false
         }
