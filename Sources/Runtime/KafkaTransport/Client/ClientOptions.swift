@@ -58,12 +58,40 @@ package struct ClientOptions: Sendable {
     package static func problems(_ properties: [(name: String, value: String)]) -> [(name: String, message: String)] {
         let conf = rd_kafka_conf_new()
         defer { rd_kafka_conf_destroy(conf) }
+        let tokenProblem = tokenProblem(properties)
         return properties.compactMap { name, value in
             if let reason = protected[name] { return (name, "cannot be set: \(reason)") }
+            if let tokenProblem, name == tokenProblem.name { return tokenProblem }
+            // A library without OIDC rejects each of these, which would bury the one problem.
+            if tokenProblem != nil && name.hasPrefix("sasl.oauthbearer.") { return nil }
             var text = [CChar](repeating: 0, count: 512)
             if rd_kafka_conf_set(conf, name, value, &text, text.count) == RD_KAFKA_CONF_OK { return nil }
             return (name, stringFromCBuffer(text))
         }
+    }
+
+    /// Returns why OAUTHBEARER would never get a token with these properties, or nil.
+    private static func tokenProblem(_ properties: [(name: String, value: String)]) -> (name: String, message: String)?
+    {
+        func has(_ name: String, _ value: String) -> Bool {
+            properties.last { $0.name == name }?.value.lowercased() == value
+        }
+        guard let mechanism = ["sasl.mechanism", "sasl.mechanisms"].first(where: { has($0, "oauthbearer") }),
+            !has("enable.sasl.oauthbearer.unsecure.jwt", "true")
+        else { return nil }
+        let conf = rd_kafka_conf_new()
+        defer { rd_kafka_conf_destroy(conf) }
+        if rd_kafka_conf_set(conf, "sasl.oauthbearer.method", "oidc", nil, 0) != RD_KAFKA_CONF_OK {
+            let message =
+                "OAUTHBEARER needs OIDC, which this machine's librdkafka \(String(cString: rd_kafka_version_str())) was "
+                + "built without, as on Debian 12: run rfmd on Debian 13 or in its image (docs/operate/secure.md)"
+            return (mechanism, message)
+        }
+        if has("sasl.oauthbearer.method", "oidc") { return nil }
+        return (
+            mechanism,
+            "rfmd gets its tokens only through OIDC: set sasl.oauthbearer.method: oidc (docs/operate/secure.md)"
+        )
     }
 
     /// Creates and destroys a consumer and a producer with these properties, and returns the error if that fails. This
