@@ -168,7 +168,8 @@ import Testing
             return ["inputs": [input.filter { $0.key != "source" }.merging(["topic": "t"]) { $1 }]]
         }
         let draft = ConfigurationDraft(
-            brokers: "b", topic: "t", zone: "UTC", chosenCurrency: "EUR", state: StatePaths(folder: "/srv", name: "a"))
+            brokers: "b", topics: ["t"], zone: "UTC", chosenCurrency: "EUR",
+            state: StatePaths(folder: "/srv", name: "a"))
         documents += [try value(yaml: draft.text), try value(yaml: "workers: ${N:-2}\ntime: { clock: $CLOCK }\nfit:")]
         for (name, errors) in zip(paths + ["init", "variables"], try errors(documents)) {
             #expect(errors == [], "\(name)")

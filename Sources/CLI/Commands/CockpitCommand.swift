@@ -9,6 +9,7 @@ import Model
 import Options
 import Processes
 import Queries
+import Settings
 import TextIO
 
 enum CockpitCommand {
@@ -31,6 +32,7 @@ enum CockpitCommand {
         let configuration = try invocation.configuration(usesTopics: invocation.operands.isEmpty)
         switch invocation.operands.first {
         case nil:
+            configuration.settings.log.apply()
             invocation.warnOfLostFiles(of: .cockpit, configuration)
             return CockpitProcess(configuration, on: ProcessHost()).run { link in
                 NextStep.print("open this link in a browser to sign in:\n  \(link)")

@@ -114,7 +114,9 @@ private func run(_ invocation: Invocation) throws -> Int32 {
     case "receive":
         try invocation.requireConfigurationFile()
         let host = ProcessHost()
-        return try ReceiverProcess(Configuration.load(invocation.configPath, secrets: .kafka), on: host).run()
+        let configuration = try Configuration.load(invocation.configPath, secrets: .kafka)
+        configuration.settings.log.apply()
+        return try ReceiverProcess(configuration, on: host).run()
     case "query": return try QueryCommand.run(invocation)
     case "explain": return try QueryCommand.explain(invocation)
     case "whatif": return try QueryCommand.whatIf(invocation)

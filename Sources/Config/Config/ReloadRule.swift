@@ -58,6 +58,7 @@ struct ReloadRule: Sendable {
         restart("schema_registry", [.daemon]) {
             $0.registry.map { [$0.url, $0.username, $0.password, $0.certificates] }
         },
+        restart("log", [.daemon, .cockpit, .sender, .receiver]) { $0.settings.log },
         restart("http.listen", [.daemon]) { $0.settings.listen?.value },
         restart(
             "inputs (which topics are read, and which of them through the intake)", [.daemon],

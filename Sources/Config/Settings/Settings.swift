@@ -61,6 +61,7 @@ package struct Settings: Sendable {
     package var snapshots = SnapshotSettings()
     package var backup = BackupSettings()
     package var limits = LimitSettings()
+    package var log = LogSettings()
     package var workers = 1
     /// The partition count of the topic that holds the converted events. It applies only if every input is converted
     /// (see `InputSettings.intake`).

@@ -32,8 +32,11 @@ package final class Logger: Sendable {
     /// evicted.
     static let maxTrackedMessages = 256
 
-    private let format: LogFormat
-    private let minimum: LogLevel
+    /// What the configuration says, for every logger of the process that was given no format or level of its own.
+    private static let configured = Mutex<(format: LogFormat, minimum: LogLevel)>((.forStandardError(), .info))
+
+    private let ownFormat: LogFormat?
+    private let ownMinimum: LogLevel?
     private let demoted: Set<LogCode>
     private let descriptor: Int32
     private let clock: LogClock
@@ -48,16 +51,22 @@ package final class Logger: Sendable {
 
     /// Messages with a code in `demoted` count as debug messages.
     package init(
-        format: LogFormat = .forStandardError(), minimum: LogLevel = .info, demoting demoted: Set<LogCode> = [],
+        format: LogFormat? = nil, minimum: LogLevel? = nil, demoting demoted: Set<LogCode> = [],
         descriptor: Int32 = STDERR_FILENO,
         clock: LogClock = .system
     ) {
-        self.format = format
-        self.minimum = minimum
+        (ownFormat, ownMinimum) = (format, minimum)
         self.demoted = demoted
         self.descriptor = descriptor
         self.clock = clock
     }
+
+    package static func configure(format: LogFormat, minimum: LogLevel) {
+        configured.withLock { $0 = (format, minimum) }
+    }
+
+    private var format: LogFormat { ownFormat ?? Self.configured.withLock { $0.format } }
+    private var minimum: LogLevel { ownMinimum ?? Self.configured.withLock { $0.minimum } }
 
     /// Logs a message. `message` should be constant, with variable data in `fields`. Errors and warnings with the same
     /// `id` (by default the message) are written at most once per `repeatInterval`.

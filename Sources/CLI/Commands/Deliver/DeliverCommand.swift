@@ -32,6 +32,7 @@ struct DeliverCommand {
         guard let subcommand = invocation.operands.first else {
             let sender = SenderProcess(on: ProcessHost())
             let configuration = try invocation.configuration()
+            configuration.settings.log.apply()
             invocation.warnOfLostFiles(of: .sender, configuration)
             return sender.run(configuration)
         }

@@ -37,3 +37,18 @@ package func printProblems(_ error: SettingsProblems) {
     let lines = error.problems.flatMap { $0.description.split(separator: "\n") }
     printError(lines.map { "\(level)\($0)\n" }.joined())
 }
+
+extension LogSettings {
+    /// Applies these settings to the loggers of this process.
+    package func apply() {
+        let minimum: LogLevel =
+            switch level {
+            case .error: .error
+            case .warning: .warning
+            case .notice: .notice
+            case .info: .info
+            case .debug: .debug
+            }
+        Logger.configure(format: format == .json ? .json : .forStandardError(), minimum: minimum)
+    }
+}
