@@ -152,7 +152,7 @@ package final class CustomerQueryRunner {
             }
             if TrustedClock.monotonic() < nextProgressAt { continue }
             nextProgressAt = TrustedClock.monotonic() + CustomerQueryRunner.progressIntervalMilliseconds
-            live.reporter.notice("\(shards.progressLine)\n")
+            live.reporter.notice("\(shards.loadingLine)\n")
         }
         return cockpit
     }

@@ -20,7 +20,8 @@ extension Flow.Status {
         let ends = [gap.lowerBound, gap.upperBound].map { CivilTime.text($0 - $0 % 1_000) }
         let source = topic == Flow.wholeShop ? "the shop" : "'\(topic)'"
         return
-            "\(source) delivered no order between \(ends[0]) and \(ends[1]): if the shop was open, import a new export"
+            "\(source) delivered no order between \(ends[0]) and \(ends[1]): replay any that 'rfmd dlq list' shows as "
+            + "rejected then, and otherwise, if the shop was open, import a new export"
     }
 
     package var remedy: String {

@@ -196,7 +196,13 @@ extension FollowedShards {
     }
 
     /// How far loading has come, for a person who waits for it.
-    package var progressLine: String {
+    /// Says how far a command has come with its own copy of the state. That copy's lag is not the daemon's.
+    package var loadingLine: String {
+        let customers = status.flatMap(\.shards).reduce(0) { $0 + $1.customers }
+        return "still loading: \(customers.counted("customer")) so far" + (problem.map { ": \($0)" } ?? "")
+    }
+
+    private var progressLine: String {
         if let problem, status.isEmpty { return problem }
         let available = status.flatMap(\.shards).filter { $0.problem == nil }
         let customers = available.reduce(0) { $0 + $1.customers }
