@@ -31,6 +31,28 @@ extension BrokerTests {
             #expect(!text.contains("EUR"))
         }
 
+        /// The second topic has the same keys as the first, or keys that are not its customers.
+        @Test(arguments: [("c1", "no", false), ("c1", "", true), ("other", "no", true)])
+        func severalTopicsAreReadDirectlyOnlyOnRequest(key: String, answer: String, hasErasure: Bool) throws {
+            let names = ["orders", "clicks"].map { "\($0)-\(UUID().uuidString.prefix(6))" }
+            let fixture = try DaemonFixture("init-several", inputs: names)
+            for (topic, key) in zip(names, ["c1", key]) {
+                let record = NewRecord(key, purchase("c1", topic, "9.00", "2025-01-01T00:00:00Z"))
+                try fixture.producer().send([record], to: topic)
+            }
+            let path = fixture.folder.url("asked.yaml").path
+            let command =
+                "'\(try Repository.binary())' init '\(path)' --brokers \(fixture.cluster.bootstrap) --name \(fixture.name)"
+                + names.map { " --topic \($0)" }.joined()
+            let asked = try Command.run("script", ["-qec", command, "/dev/null"], input: Data("\(answer)\n".utf8))
+            try #require(asked.status == 0, "\(asked.outputText)")
+            #expect(asked.outputText.contains(/a\s+third\s+of/) == (key == "c1"), "\(asked.outputText)")
+            #expect(try text(path).matches(of: /- topic: "(.*)"/).map { String($0.1) } == names)
+            for key in ["identity", "erasure"] { #expect(try text(path).contains("\n\(key):") == hasErasure) }
+            #expect(
+                try text(run(fixture, names[0], "--topic", names[1]).1).contains("\nerasure:"), "a script is not asked")
+        }
+
         @Test func addCreatesTheTopicOfASecondSourceAndNamesTheNextSteps() throws {
             let fixture = try DaemonFixture("init-add")
             let (topic, path) = ("\(fixture.inputs[0])-hooks", try run(fixture, fixture.inputs[0]).1)

@@ -76,18 +76,41 @@ import Worker
     #endif
 
     @Test func aNewWooCommerceInputRemovesTrashedOrders() {
-        let draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "woocommerce")
+        let draft = ConfigurationDraft(brokers: "b", topics: ["t"], zone: "UTC", chosenFormat: "woocommerce")
         #expect(draft.text.contains("\n    trashed_orders: remove\n"))
         #expect(draft.webhookInstructions(configPath: "rfmd.yaml").contains("order.deleted, order.restored"))
     }
 
+    @Test func theServicesFileHasMetricsAndTheFolderOfTheBackupsUnit() throws {
+        let text = ConfigurationDraft(brokers: "b", topics: ["orders", "clicks"], zone: "UTC").text
+        let settings = try Configuration.load(text: text, file: "rfmd.yaml", origin: .operatorFile).settings
+        #expect(settings.inputs.map(\.topic.value) == ["orders", "clicks"] && settings.listen != nil)
+        let unit = try Repository.text("systemd/rfmd-backup.service").firstMatch(of: /StateDirectory=(.*)/)
+        #expect(try settings.backup.folder == "/var/lib/\(#require(unit).1)")
+    }
+
+    /// The command sees the temporary folder as /etc, in a mount namespace of its own.
+    @Test(.enabled(if: geteuid() == 0)) func onlyThePackagesUnchangedExampleIsReplaced() throws {
+        try FileManager.default.createDirectory(at: folder.url("etc/rfmd"), withIntermediateDirectories: true)
+        let path = try folder.write(Repository.text("Config/rfmd.yaml"), to: "etc/rfmd/rfmd.yaml")
+        func initialise(_ topic: String) throws -> Command {
+            let script = #"mount --bind "$1" /etc && exec "$0" init /etc/rfmd/rfmd.yaml --zone UTC --topic "$2""#
+            return try Command.run(
+                "unshare", ["--mount", "sh", "-c", script, Repository.binary(), folder.url("etc").path, topic])
+        }
+        let first = try initialise("first")
+        #expect(first.status == 0 && first.errorText.contains("systemctl enable --now rfmd"), "\(first.errorText)")
+        #expect(try initialise("second").errorText.contains("already exists"))
+        #expect(try Configuration.load(path, usesTopics: false).settings.inputs.map(\.topic.value) == ["first"])
+    }
+
     @Test func theServicesRouteUsesACredential() {
-        let draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "shopify")
+        let draft = ConfigurationDraft(brokers: "b", topics: ["t"], zone: "UTC", chosenFormat: "shopify")
         #expect(draft.text.contains("secrets: [{ credential: shopify }]"))
     }
 
     @Test func theServicesSpoolIsInTheUnitsStateDirectory() throws {
-        let draft = ConfigurationDraft(brokers: "b", topic: "t", zone: "UTC", chosenFormat: "woocommerce")
+        let draft = ConfigurationDraft(brokers: "b", topics: ["t"], zone: "UTC", chosenFormat: "woocommerce")
         #expect(draft.text.contains(/spool: \{ folder: "?\/var\/lib\/rfmd-receive"? \}/))
         #expect(try Repository.text("systemd/rfmd-receive.service").contains("\nStateDirectory=rfmd-receive\n"))
     }

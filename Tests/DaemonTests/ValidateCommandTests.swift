@@ -239,7 +239,7 @@ import Testing
     }
 
     @Test func mappingManualMatchesTheActualOutput() throws {
-        let page = try Repository.text("docs/orders/mapping.md")
+        let page = try Repository.text("docs/orders/mapping.md").components(separatedBy: "\n## Orders that change\n")[1]
         func blocks(_ language: String) -> [String] {
             page.components(separatedBy: "```\(language)\n").dropFirst().map { $0.components(separatedBy: "\n```")[0] }
         }

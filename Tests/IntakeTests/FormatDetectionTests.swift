@@ -42,19 +42,18 @@ import Worker
 
     /// Returns the draft for a sample, and the configuration loaded from the draft's text.
     private func draft(_ sample: TopicSample, currency: String? = nil) throws -> (ConfigurationDraft, Configuration) {
-        let draft = ConfigurationDraft(
-            brokers: "localhost:9092", topic: "shop", zone: "Europe/Berlin", chosenCurrency: currency,
-            detection: try FormatDetection(sample, currency: currency ?? "USD", zone: "Europe/Berlin"),
-            isCompacted: sample.isCompacted)
+        var draft = ConfigurationDraft(
+            brokers: "localhost:9092", topics: ["shop"], zone: "Europe/Berlin", chosenCurrency: currency)
+        draft.inputs[0].detection = try FormatDetection(sample, currency: currency ?? "USD", zone: "Europe/Berlin")
+        draft.inputs[0].isCompacted = sample.isCompacted
         return (draft, try Configuration.load(text: draft.text, file: "rfmd.yaml", origin: .operatorFile))
     }
 
     #if SLOW_TESTS
     @Test(arguments: BuiltInFormats.names) func aChosenFormatIsWrittenWhateverTheTopicHolds(format: String) throws {
         for sample in [TopicSample(), TopicSample(records: [.init(key: nil, value: Array("[1".utf8))])] {
-            let draft = ConfigurationDraft(
-                brokers: "b", topic: "shop", zone: "UTC", chosenFormat: format,
-                detection: try FormatDetection(sample, currency: "USD", zone: "UTC", format: format))
+            var draft = ConfigurationDraft(brokers: "b", topics: ["shop"], zone: "UTC", chosenFormat: format)
+            draft.inputs[0].detection = try FormatDetection(sample, currency: "USD", zone: "UTC", format: format)
             let settings = try Configuration.load(text: draft.text, file: "rfmd.yaml", origin: .operatorFile).settings
             #expect(draft.text.contains("\n    format: \(format)\n") && settings.erasure != nil)
             #expect(settings.visitors != nil && (format != "segment" || settings.identity?.linksAccounts == false))
@@ -65,7 +64,7 @@ import Worker
     @Test(arguments: try TopicCase.names) func eachRecordedTopicGetsItsFormat(name: String) throws {
         let (draft, configuration) = try draft(recorded(name))
         let found: String? =
-            switch try #require(draft.detection) {
+            switch try #require(draft.inputs[0].detection) {
             case .found: configuration.settings.inputs[0].intake?.formatName
             case .needsRegistry: "needs a registry"
             case .unknown: "unknown"
@@ -106,7 +105,7 @@ import Worker
     @Test func zoneAndScaleAreConfiguredOnlyIfTheRowsNeedThem() throws {
         func input(total: String, time: String) throws -> [String] {
             let row = #"{"order_id":1,"customer_id":7,"total":"\#(total)","created_at":"\#(time)"}"#
-            guard case .found(let match)? = try draft(sample([row])).0.detection else { return [] }
+            guard case .found(let match)? = try draft(sample([row])).0.inputs[0].detection else { return [] }
             return match.input.lines
         }
         let (plain, zone) = (["format: jdbc", "intake: true"], ["zone: \"Europe/Berlin\""])

@@ -7,7 +7,8 @@ import Testing
 
 @Suite struct MappingDocumentationTests {
     private func blocks(_ language: String) throws -> [String] {
-        try Repository.text("docs/orders/mapping.md").components(separatedBy: "```\(language)\n").dropFirst().map {
+        let page = try Repository.text("docs/orders/mapping.md").components(separatedBy: "\n## Orders that change\n")[1]
+        return page.components(separatedBy: "```\(language)\n").dropFirst().map {
             $0.components(separatedBy: "\n```")[0]
         }
     }

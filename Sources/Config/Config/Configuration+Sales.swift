@@ -21,9 +21,30 @@ extension InputSettings {
 
     /// Whether the input has a tracker's format, or the user's own mapping marks anonymous ids.
     package var isTracker: Bool {
-        let ownMappings = [intake?.inlineMapping, formatRole == nil ? intake?.format : nil]
-        return formatRole == .tracker || fields["anonymous"] != nil
-            || ownMappings.contains { $0?.fields[MappingSettings.identityPrefix + "anonymous"] != nil }
+        formatRole == .tracker || fields["anonymous"] != nil
+            || ownMappings.contains { $0.fields[MappingSettings.identityPrefix + "anonymous"] != nil }
+    }
+
+    /// Also true if only one kind of event marks anonymous ids, as in a shop's topic with purchases and clicks.
+    package var marksAnonymousIDs: Bool {
+        isTracker || ownFields.contains { $0[MappingSettings.identityPrefix + "anonymous"] != nil }
+    }
+
+    /// The paths from which the user's own mapping reads the customer id.
+    package var ownCustomerPaths: [Located<String>] {
+        if case .pointer(let path)? = fields["customer_id"] { return [path] }
+        return ownFields.flatMap { $0["customer_id"] ?? [] }.flatMap { source -> [Located<String>] in
+            if case .at(let paths) = source.origin { paths } else { [] }
+        }
+    }
+
+    /// The fields that the user has mapped, for all events and for each one.
+    private var ownFields: [[String: [MappingSettings.Source]]] {
+        ownMappings.flatMap { [$0.fields] + $0.events.map(\.fields) }
+    }
+
+    private var ownMappings: [MappingSettings] {
+        [intake?.inlineMapping, formatRole == nil ? intake?.format : nil].compactMap(\.self)
     }
 
     /// Whether the format is one for any kind of event, and nothing marks the input as a shop's.

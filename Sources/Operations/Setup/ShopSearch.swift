@@ -6,7 +6,7 @@ import Settings
 import TextIO
 
 package struct ShopSearch: Sendable {
-    private static let systemPath = UnitDefaults.configFolder + NewConfigurationFile.defaultName
+    static let systemPath = UnitDefaults.configFolder + NewConfigurationFile.defaultName
     private static let localPath = NewConfigurationFile.defaultName
 
     private let root: String
@@ -60,7 +60,7 @@ package struct ShopSearch: Sendable {
     private func mayExist(_ path: String) -> Bool { access(location(of: path), F_OK) == 0 || errno != ENOENT }
 
     /// Whether this is the file that the package installed, and nobody has changed a setting or run a daemon with it.
-    private func isUnusedExample(_ path: String) -> Bool {
+    func isUnusedExample(_ path: String) -> Bool {
         guard identity(of: path) == identity(of: Self.systemPath), let text = Files.contents(of: location(of: path))
         else { return false }
         return Self.withoutComments(text) == Self.withoutComments(ExampleConfiguration.text)

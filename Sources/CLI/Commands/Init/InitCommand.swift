@@ -1,4 +1,4 @@
-// `rfmd init` writes an initial configuration. With --brokers, it samples the topic to choose the format and the
+// `rfmd init` writes an initial configuration. With --brokers, it samples the topics to choose the format and the
 // currency.
 import Config
 import Import
@@ -32,8 +32,9 @@ enum InitCommand {
     }
 
     private static func write(_ invocation: Invocation) throws {
+        let topics = invocation.all("topic")
         var draft = ConfigurationDraft(
-            brokers: invocation.value("brokers") ?? "localhost:9092", topic: invocation.value("topic") ?? "shop.events",
+            brokers: invocation.value("brokers") ?? "localhost:9092", topics: topics.isEmpty ? ["shop.events"] : topics,
             zone: invocation.value("zone") ?? ZoneLoader.machineZone,
             chosenCurrency: invocation.value("currency")?.uppercased(),
             chosenFormat: invocation.value("format"), schemaPath: installedSchema())
@@ -41,41 +42,63 @@ enum InitCommand {
         let configuration = try load(draft, invocation)
         draft.receivesOptOuts =
             draft.webhookSetup != nil && configuration.settings.inputs[0].supplies(consent: "marketing")
-        var createdTopic = false
         let file = try NewConfigurationFile(invocation.operands.first ?? NewConfigurationFile.defaultName)
         draft.state = file.state
         // A configuration on standard output may be meant for another machine.
         if file.path != nil { draft.port = ShopSetup.firstFreePort() }
         draft.exportedNames = try names(inExports: invocation.all("export"))
-        if invocation.value("brokers") != nil {
-            let sample = try TopicSample.read(configuration, createsTopic: invocation.flags.contains("create-topic"))
-            if sample.hasInstallation {
-                printError(TextTable.wrapped(draft.takeoverWarning, indent: 0) + "\n")
-                guard invocation.agreesIfAsked("Is this configuration for the existing installation?") else {
-                    throw invocation.failure("no configuration was written")
-                }
-            }
-            (draft.isCompacted, createdTopic) = (sample.isCompacted, sample.isNew)
-            draft.detection = try FormatDetection(
-                sample, currency: configuration.settings.money.currency.value, zone: draft.zone,
-                format: draft.chosenFormat)
-        }
+        let createdTopics =
+            invocation.value("brokers") == nil ? [] : try sampleTopics(of: &draft, configuration, invocation)
+        draft.readsDirectly = draft.canReadDirectly && choosesDirectReading(invocation)
         _ = try load(draft, invocation)
         try file.write(draft.text, .terminal)
         let sentences =
-            (createdTopic ? ["Created the topic '\(draft.topic)'."] : []) + draft.findings
+            createdTopics.map { "Created the topic '\($0)'." } + draft.findings
             + (file.path.map { ["Wrote \($0)."] } ?? [])
         var report = sentences.map { TextTable.wrapped(ShellText.escaped($0), indent: 0) + "\n" }.joined()
         report += draft.webhookInstructions(configPath: file.path ?? NewConfigurationFile.defaultName)
         // If the configuration went to standard output, print the report to standard error to keep them apart.
         if file.path == nil { printError(report) } else { printOut(report) }
-        if draft.guessesFormat, draft.detection != nil {
+        if draft.guessesFormat {
             let warning =
                 "warning: the format is only a guess. Unless you will send native events, change the input's format "
                 + "before the first start, or write the file again with an option such as --format shopify."
             printError(TextTable.wrapped(warning, indent: 0) + "\n")
         }
         NextStep.print(draft.nextSteps(path: file.path ?? NewConfigurationFile.defaultName))
+    }
+
+    /// Adds what each topic holds to the draft, and returns the topics that it has created.
+    private static func sampleTopics(
+        of draft: inout ConfigurationDraft, _ configuration: Configuration, _ invocation: Invocation
+    ) throws -> [String] {
+        var created: [String] = []
+        for (index, topic) in draft.inputs.map(\.topic).enumerated() {
+            let sample = try TopicSample.read(
+                topic, of: configuration, createsTopic: invocation.flags.contains("create-topic"))
+            if sample.hasInstallation && index == 0 {
+                printError(TextTable.wrapped(draft.takeoverWarning, indent: 0) + "\n")
+                guard invocation.agreesIfAsked("Is this configuration for the existing installation?") else {
+                    throw invocation.failure("no configuration was written")
+                }
+            }
+            if sample.isNew { created.append(topic) }
+            (draft.inputs[index].isCompacted, draft.inputs[index].partitions) = (sample.isCompacted, sample.partitions)
+            draft.inputs[index].detection = try FormatDetection(
+                sample, currency: configuration.settings.money.currency.value, zone: draft.zone,
+                format: draft.chosenFormat)
+        }
+        return created
+    }
+
+    /// Asks only at a terminal. A script keeps merging and erasure.
+    private static func choosesDirectReading(_ invocation: Invocation) -> Bool {
+        guard !invocation.flags.contains("yes"), let prompt = Prompt() else { return false }
+        let explanation =
+            "Every topic is keyed by customer, so rfmd can read it directly, which takes a third of the processor time. "
+            + "It can then neither merge a guest with their account nor erase a customer, until you add those keys."
+        prompt.show(TextTable.wrapped(explanation, indent: 0) + "\n")
+        return !prompt.agrees("Do you need merging or erasure?", suggestion: "yes")
     }
 
     /// Returns the well-known customer attributes and order dimensions found in these files or folders, or nil if there
@@ -96,7 +119,7 @@ enum InitCommand {
     /// Loads a draft, and reports each of its problems as a usage error for the option that caused it.
     private static func load(_ draft: ConfigurationDraft, _ invocation: Invocation) throws -> Configuration {
         let options = [
-            "kafka.bootstrap": "--brokers", "inputs[0].topic": "--topic", "time.zone": "--zone",
+            "kafka.bootstrap": "--brokers", "inputs.topic": "--topic", "time.zone": "--zone",
             "money.currency": "--currency", "outputs.prefix": "--name", "kafka.group": "--name",
         ]
         do throws(SettingsProblems) {
@@ -104,7 +127,8 @@ enum InitCommand {
                 text: Array(draft.text.utf8), file: "", origin: .operatorFile, usesTopics: false)
         } catch {
             let lines = error.problems.map { problem in
-                ShellText.escaped((options[problem.key].map { "\($0): " } ?? "") + problem.message)
+                ShellText.escaped(
+                    (options[problem.key.replacing(/\[\d+\]/, with: "")].map { "\($0): " } ?? "") + problem.message)
             }
             throw invocation.usageError(lines.joined(separator: "\nrfmd init: "))
         }

@@ -35,7 +35,7 @@ package struct Advice {
 extension Configuration {
     /// This leaves out `destinationAdvice`, which a destination's test prints.
     package var advice: [Advice] {
-        visitorAdvice + consentAdvice + severalConsentsAdvice + contactAdvice + overlapAdvice
+        browserAdvice + visitorAdvice + consentAdvice + severalConsentsAdvice + contactAdvice + overlapAdvice
     }
 
     package func text(of advice: [Advice]) -> String {
@@ -45,8 +45,22 @@ extension Configuration {
         }.joined()
     }
 
+    private var browserAdvice: [Advice] {
+        settings.inputs.filter { !$0.marksAnonymousIDs }.compactMap { input in
+            guard let path = input.ownCustomerPaths.first(where: { BrowserIDs.isNamed(by: $0.value) }) else {
+                return nil
+            }
+            let message =
+                "\(path.value) seems to hold a session's or a browser's id, each of which becomes a customer for ever: "
+                + "add 'anonymous: \(path.value)' to the same fields (docs/orders/mapping.md#anonymous-clicks)"
+            return Advice(text: message, location: path.location, key: "customer_id")
+        }
+    }
+
     private var visitorAdvice: [Advice] {
-        guard settings.visitors == nil, let tracker = settings.inputs.first(where: \.isTracker) else { return [] }
+        guard settings.visitors == nil, let tracker = settings.inputs.first(where: \.marksAnonymousIDs) else {
+            return []
+        }
         let message =
             "every anonymous id of this tracker becomes a customer for ever: add visitors: { keep: 30d } (docs/people/identity.md)"
         return [Advice(text: message, location: tracker.topic.location, key: "visitors")]

@@ -101,6 +101,9 @@ package final class RecordInspector {
         unmapped.eventPaths = ["/after", "/payload/after", "record"].compactMap { try? RecordPath($0) }
         envelopeReader = OfflineMapper(unmapped, owners: OrderOwnerIndex(isStored: false), nil)
         patterns.hasLocalNumericTimes = input.source?.hasLocalNumericTimes ?? false
+        patterns.marksAnonymousIDs = configuration.settings.inputs.contains {
+            $0.topic.value == input.topic && $0.marksAnonymousIDs
+        }
         patterns.hidesAddresses = !schema.fields(of: .contact).isEmpty
     }
 

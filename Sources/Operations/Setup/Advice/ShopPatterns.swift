@@ -30,6 +30,10 @@ package struct ShopPatterns {
     /// True if the configuration declares contact attributes (personal data). If so, messages must not show email
     /// addresses.
     var hidesAddresses = false
+    /// True if the input's mapping says which ids are anonymous.
+    var marksAnonymousIDs = false
+    /// What shows that a click's customer is a session or a browser that is not marked as anonymous.
+    private(set) var browserEvidence: String?
     private var hasSkippedDeletion = false
     private var hasFreeOrder = false
     private var deletionMark: String?
@@ -49,6 +53,9 @@ package struct ShopPatterns {
     /// Examines the event that `decoder` decoded last, and the part of the record that it came from.
     mutating func examineEvent(_ decoder: RecordDecoder, _ record: RecordMapper.Probe, isDirect: Bool) {
         let event = decoder.event.pointee
+        if event.kind == .click && browserEvidence == nil && !marksAnonymousIDs && !record.isFlagSet(at: "/anonymous") {
+            browserEvidence = BrowserIDs.evidence(in: record, customer: String(decoding: event.customer, as: UTF8.self))
+        }
         guard event.kind == .purchase || event.kind == .order && !decoder.orderState.pointee.isVoided else { return }
         if event.amount == 0 { hasFreeOrder = true }
         if isDirect { deletionMark = deletionMark ?? ShopPatterns.deletionMarks.first { record.isFlagSet(at: $0) } }
@@ -79,6 +86,11 @@ package struct ShopPatterns {
     package var advice: String {
         var text = ""
         func add(_ finding: String, _ line: String) { text += MappingAdvice.advice(finding, line) }
+        if let browserEvidence {
+            add(
+                "The customer id of some clicks is that of a session or a browser, because \(browserEvidence). Each such id would become a customer for ever. Mark these clicks as 'anonymous', and set 'visitors', as shown in:",
+                "docs/orders/mapping.md#anonymous-clicks")
+        }
         if hasSkippedDeletion {
             add(
                 "Some records delete an order. They are skipped, so the order is still counted. If you only delete orders that were created by mistake, follow the recipe in:",

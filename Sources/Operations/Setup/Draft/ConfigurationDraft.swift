@@ -1,5 +1,4 @@
-// The configuration that `rfmd init` writes, and the summary of what the command found in the topic. The configuration
-// may route the topic through the intake, the stage that maps records and repartitions them by customer.
+// The configuration that `rfmd init` writes, and what the command says about it.
 import Codec
 import Import
 import Model
@@ -9,21 +8,20 @@ import Webhooks
 
 package struct ConfigurationDraft {
     package var brokers: String
-    package var topic: String
+    package var inputs: [InputDraft]
     package var zone: String
     /// The value of --name, which gives the installation its own consumer group and topics.
     package var name: String?
     /// The value of --currency.
     package var chosenCurrency: String?
     /// The value of --format.
-    package var chosenFormat: String?
+    package let chosenFormat: String?
     /// Where rfmd keeps its state. Nil means the default paths, which suit the systemd service.
     package var state: StatePaths?
     /// The path of the installed JSON Schema, if there is one.
     package var schemaPath: String?
-    /// What the topic holds. It is nil if no broker was contacted.
-    package var detection: FormatDetection?
-    package var isCompacted = false
+    /// True if the user needs neither merging nor erasure, so that the shards can read the topics themselves.
+    package var readsDirectly = false
     /// The port of `http.listen`.
     package var port = ConfigurationDraft.defaultPort
     /// Whether the route for a vendor's --format receives opt-outs.
@@ -32,27 +30,26 @@ package struct ConfigurationDraft {
     package var exportedNames: PortraitSchema?
 
     package static let defaultPort = 9469
+    /// The `StateDirectory` of rfmd-backup.service.
+    private static let serviceBackupFolder = "/var/lib/rfmd-backup"
 
     package init(
-        brokers: String, topic: String, zone: String, chosenCurrency: String? = nil, chosenFormat: String? = nil,
-        state: StatePaths? = nil, schemaPath: String? = nil, detection: FormatDetection? = nil,
-        isCompacted: Bool = false, receivesOptOuts: Bool = false, exportedNames: PortraitSchema? = nil
+        brokers: String, topics: [String], zone: String, chosenCurrency: String? = nil, chosenFormat: String? = nil,
+        state: StatePaths? = nil, schemaPath: String? = nil
     ) {
         self.brokers = brokers
-        self.topic = topic
+        inputs = topics.map { InputDraft(topic: $0, chosenFormat: chosenFormat) }
         self.zone = zone
         self.chosenCurrency = chosenCurrency
         self.chosenFormat = chosenFormat
         self.state = state
         self.schemaPath = schemaPath
-        self.detection = detection
-        self.isCompacted = isCompacted
-        self.receivesOptOuts = receivesOptOuts
-        self.exportedNames = exportedNames
     }
 
-    /// The attributes, dimensions and actions found in the topic's records.
-    private var sampledNames: PortraitSchema { match?.schema ?? PortraitSchema() }
+    private var matches: [FormatDetection.Match] { inputs.compactMap(\.match) }
+
+    /// The attributes, dimensions and actions found in the topics' records.
+    private var sampledNames: PortraitSchema { matches.reduce(PortraitSchema()) { $0.adding($1.schema) } }
 
     private var schema: PortraitSchema {
         let found = sampledNames.adding(exportedNames ?? PortraitSchema())
@@ -60,24 +57,22 @@ package struct ConfigurationDraft {
         return webhookSetup == nil ? found : found.withConsent
     }
 
-    private var match: FormatDetection.Match? { if case .found(let match)? = detection { match } else { nil } }
-    var currency: String? { chosenCurrency ?? match?.currencies.first }
-    private var foreignCurrencies: [String] { match?.currencies.filter { $0 != currency } ?? [] }
-
-    package var hasRecords: Bool {
-        switch detection {
-        case nil, .empty?: false
-        default: true
-        }
+    private var currencies: [String] {
+        var seen: Set<String> = []
+        return matches.flatMap(\.currencies).filter { seen.insert($0).inserted }
     }
 
-    private var isNative: Bool { chosenFormat.map { BuiltInFormats.traits(of: $0)?.isNative == true } ?? true }
-    private var isTracker: Bool {
-        (match?.input.format ?? chosenFormat).flatMap(BuiltInFormats.traits)?.role == .tracker
+    var currency: String? { chosenCurrency ?? currencies.first }
+    private var foreignCurrencies: [String] { currencies.filter { $0 != currency } }
+    private var hasRecords: Bool { inputs.contains(where: \.hasRecords) }
+    /// Whether a topic that was sampled had no record from which to learn its format.
+    package var guessesFormat: Bool { inputs.contains { $0.guessesFormat && $0.detection != nil } }
+    package var needsMapping: Bool { inputs.contains(where: \.needsMapping) }
+
+    /// True if the samples show that every topic is keyed by customer, and can be read without the intake.
+    package var canReadDirectly: Bool {
+        inputs.allSatisfy { $0.match?.input.usesIntake == false && $0.partitions == inputs[0].partitions }
     }
-    package var guessesFormat: Bool { chosenFormat == nil && !hasRecords }
-    /// Whether the user must write a mapping before rfmd can read the topic.
-    package var needsMapping: Bool { chosenFormat == nil && hasRecords && match == nil }
 
     /// The route for a vendor's --format.
     package var webhookSetup: WebhookSetup? {
@@ -101,26 +96,19 @@ package struct ConfigurationDraft {
                 "outputs:", "  prefix: \(YAMLText.quoted(name))",
             ]
         }
-        if case .needsRegistry? = detection {
+        if inputs.contains(where: { if case .needsRegistry? = $0.detection { true } else { false } }) {
             lines += [
                 "", "# These records need a schema registry.",
                 "# schema_registry: { url: \"http://localhost:8081\" }",
             ]
         }
-        lines += ["", "inputs:", "  - topic: \(YAMLText.quoted(topic))"] + inputLines.map { "    \($0)" }
-        lines += routeLines
+        lines += ["", "inputs:"]
+        for input in inputs {
+            lines.append("  - topic: \(YAMLText.quoted(input.topic))")
+            lines += input.lines(isReadDirectly: readsDirectly).map { "    \($0)" }
+        }
+        lines += routeLines + (readsDirectly ? Self.directLines : intakeLines)
         lines += [
-            "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/people/identity.md).",
-            #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,
-            isTracker ? "identity: { link_accounts: false }   # a shared browser joins no accounts" : "identity: {}",
-            "", "# Anonymous ids are not customers until they log in or buy (docs/people/identity.md).",
-            "visitors: { keep: 30d }",
-            "",
-            "# Honours erase requests. Snapshots are then the only full copy, so back them up (docs/people/erasure.md).",
-            "erasure: { within: 30d }",
-            "",
-            "# Nobody gets a win-back because a source has stopped delivering their orders (docs/orders/sources.md).",
-            "contact:", "  wait_for_orders: true",
             "", "# The time zone determines when a calendar day starts.", "time: { zone: \(YAMLText.quoted(zone)) }",
             "",
         ]
@@ -145,29 +133,46 @@ package struct ConfigurationDraft {
         ]
         if let state {
             lines += [
-                "  # This path and the sections below suit an ordinary user. Remove them if rfmd runs as a systemd service.",
+                "  # These paths suit an ordinary user. For the service, run 'rfmd init \(ShopSearch.systemPath)' instead.",
                 "  folder: \(YAMLText.quoted(state.snapshots))",
                 "cockpit:", "  folder: \(YAMLText.quoted(state.cockpit))", "  socket: \(YAMLText.quoted(state.socket))",
                 "deliver:", "  folder: \(YAMLText.quoted(state.deliver))",
+            ]
+        } else {
+            lines += [
+                "", "# A timer makes a backup every night. Copy them to another machine (docs/operate/recover.md).",
+                "backup: { folder: \(Self.serviceBackupFolder) }",
             ]
         }
         return lines.map { "\($0)\n" }.joined()
     }
 
-    private var inputLines: [String] {
-        if needsMapping { return ["intake: true"] + ConfigurationDraft.mappingSkeleton }
-        let format = chosenFormat ?? "native"
-        let input = match?.input ?? FormatTrial.Input(format: format, usesIntake: isCompacted || !isNative)
-        let guessNote = guessesFormat ? "This format is a guess. " : ""
-        let intakeNote =
-            input.usesIntake
-            ? "# The intake maps the records and repartitions them by customer."
-            : "# With 'identity' set, the records go through the intake, so they can have any Kafka key."
-        let scaleNote = "# The scale is the column's number of decimal places. Check it against your database."
-        let trashLines = input.format == "woocommerce" ? ["trashed_orders: remove"] : []
-        return ["# \(guessNote)'rfmd formats' lists the built-in formats.", intakeNote] + input.lines
-            + trashLines + (input.binaryAmountPath == nil ? [] : [scaleNote])
+    private var intakeLines: [String] {
+        [
+            "", "# Keeps a guest's history when they register, and moves reassigned orders (docs/people/identity.md).",
+            #"# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }."#,
+            inputs.contains(where: \.isTracker)
+                ? "identity: { link_accounts: false }   # a shared browser joins no accounts" : "identity: {}",
+        ] + Self.visitorLines + [
+            "",
+            "# Honours erase requests. Snapshots are then the only full copy, so back them up (docs/people/erasure.md).",
+            "erasure: { within: 30d }",
+            "",
+            "# Nobody gets a win-back because a source has stopped delivering their orders (docs/orders/sources.md).",
+            "contact:", "  wait_for_orders: true",
+        ]
     }
+
+    private static let visitorLines = [
+        "", "# Anonymous ids are not customers until they log in or buy (docs/people/identity.md).",
+        "visitors: { keep: 30d }",
+    ]
+
+    private static let directLines =
+        [
+            "", "# To merge a guest with their account, or to erase customers, add these (docs/operate/kafka.md):",
+            "# identity: {}", "# erasure: { within: 30d }",
+        ] + visitorLines
 
     /// The secret's file is the one that `rfmd add source` fills. The systemd service gets a credential instead.
     private var routeLines: [String] {
@@ -177,17 +182,10 @@ package struct ConfigurationDraft {
             "",
             "# 'rfmd receive' writes webhooks to the topic (docs/orders/webhooks.md). Remove this if something else does.",
             "receive:", "  # Webhooks wait here while Kafka is away.", "  spool: \(WebhookSetup.spool(state))",
-            "  routes:", "    - path: /\(name)", "      topic: \(YAMLText.quoted(topic))",
+            "  routes:", "    - path: /\(name)", "      topic: \(YAMLText.quoted(inputs[0].topic))",
             "      kind: \(name)", "      secrets: [{ \(source) }]",
         ]
     }
-
-    private static let mappingSkeleton = [
-        "# Uncomment this mapping, and replace the paths with those of your records (docs/orders/mapping.md).",
-        "# format: mapped", "# events:", "#   - type: purchase", "#     fields:", "#       order_id: /order/id",
-        "#       customer_id: /customer/id", "#       amount: /order/total", "#       currency: /order/currency",
-        "#       occurred_at: /order/created_at",
-    ]
 
     private var moneyLines: [String] {
         let note = "# The base currency cannot change after the first start."
@@ -203,7 +201,8 @@ package struct ConfigurationDraft {
 
     /// Sentences that tell the user what was found and what to check.
     package var findings: [String] {
-        var findings = formatFindings
+        var seen: Set<String> = []
+        var findings = inputs.flatMap(\.findings).filter { seen.insert($0).inserted }
         if let currency {
             findings.append("The currency is \(currency), and the time zone is \(zone).")
         } else {
@@ -222,7 +221,7 @@ package struct ConfigurationDraft {
                 "The file declares \(names.joined(separator: ", ")). Remove any that rfmd should not collect.")
         } else if exportedNames != nil {
             findings.append("The exports have none of the usual attributes and dimensions (docs/orders/import.md).")
-        } else if !hasRecords && !isNative {
+        } else if !hasRecords && !inputs[0].isNative {
             findings.append("Opt-outs are recorded only once you declare a consent (docs/rules/portraits.md).")
         }
         if webhookSetup != nil && !receivesOptOuts {
@@ -246,17 +245,28 @@ package struct ConfigurationDraft {
     }
 
     package func nextSteps(path: String) -> String {
-        let config = "--config \(ShellText.word(path))"
-        let check = "rfmd validate \(config) --topic \(ShellText.word(topic))"
-        if needsMapping { return "edit \(path), and check how the records are read with:\n  \(check)" }
-        var steps = ["rfmd run \(config)", "rfmd import orders.csv \(config) --send --fit", "rfmd cockpit \(config)"]
+        // Commands find the service's file by themselves.
+        let config = path == ShopSearch.systemPath ? "" : " --config \(ShellText.word(path))"
+        func checks(_ inputs: [InputDraft]) -> [String] {
+            inputs.map { "rfmd validate\(config) --topic \(ShellText.word($0.topic))" }
+        }
+        if needsMapping {
+            let action = "edit \(path), and check how the records are read with:"
+            return ([action] + checks(inputs.filter(\.needsMapping))).joined(separator: "\n  ")
+        }
+        if path == ShopSearch.systemPath {
+            let action = "check the file, list the topics and ACLs that it needs, and start the service:"
+            let steps = checks(inputs.filter(\.hasRecords)) + ["rfmd validate --acls", "systemctl enable --now rfmd"]
+            return ([TextTable.wrapped(action, indent: 6)] + steps).joined(separator: "\n  ")
+        }
+        var steps = ["rfmd run\(config)", "rfmd import orders.csv\(config) --send --fit", "rfmd cockpit\(config)"]
         var actions = "start the daemon. Then, in another terminal, import your order history and start the cockpit:"
         if webhookSetup != nil {
-            steps.insert("rfmd receive \(config)", at: 1)
+            steps.insert("rfmd receive\(config)", at: 1)
             actions.replace("in another terminal,", with: "in other terminals, receive the webhooks,")
         }
         if hasRecords {
-            steps.insert(check, at: 0)
+            steps.insert(contentsOf: checks(inputs.filter(\.hasRecords)), at: 0)
             actions = "check how the records are read, and \(actions)"
         }
         return ([TextTable.wrapped(actions, indent: 6)] + steps).joined(separator: "\n  ")
@@ -267,55 +277,6 @@ package struct ConfigurationDraft {
         "warning: \(brokers) already has an installation of rfmd\(name.map { " named '\($0)'" } ?? ""). This "
             + "configuration shares its customers and its topics. For a separate installation, write the "
             + "configuration with a new name, as in 'rfmd init --name NAME'."
-    }
-
-    private var formatFindings: [String] {
-        let assumption =
-            chosenFormat.map { "The configuration expects the '\($0)' format." }
-            ?? "The configuration expects native events (docs/orders/inputs.md), because --format was not given."
-        switch detection {
-        case nil: return ["No broker was contacted, because --brokers was not given. \(assumption)"]
-        case .empty?:
-            let intake = isCompacted ? " The events go through the intake, because the topic is compacted." : ""
-            return ["The topic '\(topic)' has no records yet. \(assumption)\(intake)"]
-        case .needsRegistry? where chosenFormat != nil:
-            return ["\(assumption) The records in '\(topic)' need a schema registry: set schema_registry.url."]
-        case .unknown? where chosenFormat != nil:
-            return ["\(assumption) It cannot read the records in '\(topic)', so check them before you start rfmd."]
-        case .needsRegistry?:
-            return [
-                "The records in '\(topic)' need a schema registry (as Avro records do), so their format is unknown. Set "
-                    + "schema_registry.url in the file. Then set the input's format, such as debezium or jdbc, or fill "
-                    + "in the commented-out mapping."
-            ]
-        case .unknown?:
-            return [
-                "No built-in format can read the records in '\(topic)'. The file has a commented-out mapping. Fill it in "
-                    + "before you start rfmd (docs/orders/mapping.md)."
-            ]
-        case .found(let match)?: return findings(of: match)
-        }
-    }
-
-    private func findings(of match: FormatDetection.Match) -> [String] {
-        let (input, trial) = (match.input, match.trial)
-        let uncounted =
-            trial.uncounted == 0
-            ? "" : ", and \(trial.uncounted) more that rfmd does not count, such as unpaid orders or test orders"
-        return [
-            "The records in '\(topic)' are in the '\(input.format)' format. The sample has \(trial.events.counted("event"))\(uncounted).",
-            match.intakeReason.map { "They go through the intake, because \($0)." },
-            input.zone.map { "Their timestamps have no time zone, so they are read as local times in \($0)." },
-            input.binaryAmountPath.map {
-                "The amounts at \($0) are base64 decimals. The configuration assumes two decimal places; check that this is correct."
-            },
-            trial.rejections.first.map {
-                "rfmd would reject \(trial.rejections.count.counted("record")) in the sample. The first error is: \($0.message)"
-            },
-            match.alternatives.isEmpty
-                ? nil
-                : "The records can also be read as \(match.alternatives.joined(separator: " or ")); 'rfmd formats' describes each format.",
-        ].compactMap(\.self)
     }
 }
 

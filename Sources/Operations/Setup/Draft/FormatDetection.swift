@@ -1,6 +1,7 @@
 // Chooses the built-in format and input settings that best match a sample of a topic. The intake is the stage that maps
 // source records and repartitions them by customer. A topic that does not need the intake is read directly.
 import Codec
+import Config
 import Intake
 import Model
 import Offline
@@ -25,6 +26,9 @@ package enum FormatDetection {
         var alternatives: [String] = []
         /// The well-known customer attributes, order dimensions and click actions that the format finds in the records.
         var schema = PortraitSchema()
+
+        /// What shows that the customer id of some clicks is that of a session or a browser.
+        var browserEvidence: String?
 
         /// The currencies in the records, most frequent first.
         var currencies: [String] { trial.currencies.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map(\.key) }
@@ -78,6 +82,8 @@ package enum FormatDetection {
             match.alternatives = systemTrials.filter { $0.events > 0 && $0.input != trial.input }.map(\.input.format)
         }
         match.schema = try FormatTrial.wellKnownNames(match.input, sample, currency: currency)
+        match.browserEvidence = try FormatDetection.inspect(match.input, sample, currency: currency).inspector.patterns
+            .browserEvidence
         self = .found(match)
     }
 
@@ -132,14 +138,23 @@ package enum FormatDetection {
     ) throws(TextFailure) -> String? {
         if sample.isCompacted { return "the topic is compacted" }
         if trial.input.zone != nil { return "their times have no zone" }
-        let direct = try FormatTrial.Input(usesIntake: false).configuration(currency: currency)
-        let inspector = RecordInspector(direct, OfflineInput(topic: "sample", source: nil, mappingIndex: 0))
+        let (inspector, events) = try inspect(.init(usesIntake: false), sample, currency: currency)
+        if inspector.keyMismatches > 0 { return "their Kafka key is not the customer id" }
+        return events < trial.events ? "some of them cannot be read directly" : nil
+    }
+
+    /// Reads the sample as `rfmd validate` does, and counts its events.
+    private static func inspect(_ input: FormatTrial.Input, _ sample: TopicSample, currency: String) throws(TextFailure)
+        -> (inspector: RecordInspector, events: Int)
+    {
+        let configuration = try input.configuration(currency: currency)
+        let inspector = RecordInspector(
+            configuration, OfflineInput(topic: "sample", source: configuration.sources.first, mappingIndex: 0))
         var events = 0
         try sample.forEachRecord { record throws(TextFailure) in
             for report in try inspector.reports(of: record) { if case .event = report.outcome { events += 1 } }
         }
-        if inspector.keyMismatches > 0 { return "their Kafka key is not the customer id" }
-        return events < trial.events ? "some of them cannot be read directly" : nil
+        return (inspector, events)
     }
 
     private static func needsRegistry(_ record: CopiedRecord) -> Bool {

@@ -48,6 +48,8 @@ package struct NewConfigurationFile {
     package let state: StatePaths?
     /// The absolute path without its extension.
     package let stem: String
+    /// True if the file is the package's example, which holds nothing that anybody has chosen.
+    private var replacesExample = false
 
     /// Checks that the file can be created, and creates its folder if needed. `-` means standard output.
     package init(_ operand: String) throws(TextFailure) {
@@ -59,7 +61,8 @@ package struct NewConfigurationFile {
                 throw TextFailure(
                     text: "'\(path)' is not a file name: name a file, such as \(NewConfigurationFile.defaultName)")
             }
-            if lstat(path, &status) == 0 { throw NewConfigurationFile.failure(path, EEXIST) }
+            replacesExample = ShopSearch().isUnusedExample(path)
+            if lstat(path, &status) == 0 && !replacesExample { throw NewConfigurationFile.failure(path, EEXIST) }
             guard Folder.create(folder, mode: 0o755) else { throw NewConfigurationFile.failure(folder, errno) }
             if access(folder, W_OK | X_OK) != 0 { throw NewConfigurationFile.failure(path, errno) }
         }
@@ -77,7 +80,7 @@ package struct NewConfigurationFile {
     /// Creates the file. It fails if another process has created it since the check.
     package func write(_ text: String, _ reporter: Reporter) throws(TextFailure) {
         guard let path else { return reporter.result(text) }
-        let descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+        let descriptor = open(path, O_WRONLY | O_CLOEXEC | (replacesExample ? O_TRUNC : O_CREAT | O_EXCL), 0o644)
         if descriptor < 0 { throw NewConfigurationFile.failure(path, errno) }
         defer { close(descriptor) }
         let output = Output(descriptor: descriptor, name: "'\(path)'")

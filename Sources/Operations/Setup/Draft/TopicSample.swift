@@ -12,6 +12,7 @@ package struct TopicSample {
     /// The records, oldest first.
     var records: [CopiedRecord] = []
     package var isCompacted = false
+    package var partitions = TopicPreparation.defaultPartitions
     /// Whether the topic was created just now.
     package var isNew = false
     /// Whether the cluster already has the journal that the configuration would use.
@@ -31,9 +32,11 @@ package struct TopicSample {
         }
     }
 
-    /// Samples the configuration's first input. If `createsTopic` is true, creates the topic if it is missing.
-    package static func read(_ configuration: Configuration, createsTopic: Bool) throws(TextFailure) -> TopicSample {
-        let (topic, brokers) = (configuration.inputTopics[0], configuration.settings.kafka.bootstrap)
+    /// Samples one of the configuration's inputs. If `createsTopic` is true, creates the topic if it is missing.
+    package static func read(_ topic: String, of configuration: Configuration, createsTopic: Bool) throws(TextFailure)
+        -> TopicSample
+    {
+        let brokers = configuration.settings.kafka.bootstrap
         if let reason = BrokerProbe.failure(brokers) {
             throw TextFailure(
                 text: "cannot connect to \(brokers): \(reason). Check the address, or omit --brokers to write the "
@@ -50,7 +53,7 @@ package struct TopicSample {
                 return TopicSample(
                     records: try latestRecords(of: topic, partitions: partitions, client),
                     isCompacted: try admin.configuration(of: topic)["cleanup.policy"]?.contains("compact") == true,
-                    hasInstallation: hasInstallation)
+                    partitions: partitions, hasInstallation: hasInstallation)
             }
             if createsTopic {
                 try create(topic, partitions: TopicPreparation.defaultPartitions, nil, admin)
