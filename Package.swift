@@ -241,8 +241,9 @@ let package = Package(
             "Services/Daemon",
             [
                 "Model", "Rules", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry",
-                "HTTPServer", "Intake", "Registry", "Worker", "LocalLog", "SnapshotStore", "Feed", "Reporting",
-                "Settings", "Config", "Backup", "Offline", "Folders", "Topics", "Hosting", "Poller",
+                "HTTPServer", "Intake", "Registry", "Worker", "LocalLog", "SnapshotStore", "Feed", "Analysis",
+                "Reporting", "Settings", "Config", "Backup", "Offline", "Folders", "Topics", "Refits", "Hosting",
+                "Poller",
             ]),
         library(
             "Services/SenderService",
@@ -260,7 +261,7 @@ let package = Package(
         library(
             "Services/Supervisor",
             [
-                "Model", "Rules", "Codec", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
+                "Model", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
                 "Reporting", "Cockpit", "Settings", "Config", "Folders", "Topics", "Repairs", "Hosting", "Receiver",
                 "Daemon", "SenderService", "CockpitService", "TextIO",
             ]),

@@ -22,6 +22,7 @@ const REMEDIES = {
   actions_paused: 'resume',
   reload_rejected: 'reload',
   edits_left_out: 'edits',
+  fit_outdated: 'status',
 };
 
 const size = bytes => {

@@ -162,9 +162,9 @@ extension TransportTests {
             func withWarning(_ rule: String) -> String {
                 Self.yaml(fixture, emitFrom: "first-start", "warnings: [{ name: w, when: \"\(rule)\" }]")
             }
-            let (remedy, next) = ("rfmd fit --apply --config", withWarning("orders_total > mean(orders_total)"))
+            let (remedy, next) = ("rfmd fit --extend --config", withWarning("orders_total > mean(orders_total)"))
             #expect(try daemon.reload(withWarning("orders_total > 9")) == nil)
-            #expect(try daemon.reload(next)?.contains(remedy) == true)
+            // A script that applies its own fit before the reload gets exactly that one.
             let file = fixture.folder.url("fit.yaml").path
             #expect(try run(fixture, next, "fit", "--output", file).status == 0)
             let wider = try publishedID(try run(fixture, next, "fit", "--apply", "--from", file))
@@ -173,12 +173,14 @@ extension TransportTests {
             try daemon.stop()
             for shard in try versions(fixture, collector) { #expect(shard.dropFirst().allSatisfy { $0.fit != nil }) }
             try collector.stop()
-            let refused = try DaemonProcess(withWarning("spend_total > mean(spend_total)"))
+            let unfitted = withWarning("spend_total > mean(spend_total)")
+            let refused = try DaemonProcess(unfitted)
             #expect(try refused.waitForExit() == 78 && refused.log.contains(remedy), "\(refused.log)")
 
-            #expect(try run(fixture, next, "recount").status == 0)
-            let recounted = try DaemonProcess(next).awaitReady()
-            for shard in try versions(fixture, JournalCollector(fixture)) { #expect(shard.map(\.fit?.id) == [wider]) }
+            let extended = try publishedID(try run(fixture, unfitted, "fit", "--extend"))
+            #expect(try run(fixture, unfitted, "recount").status == 0)
+            let recounted = try DaemonProcess(unfitted).awaitReady()
+            for shard in try versions(fixture, JournalCollector(fixture)) { #expect(shard.first?.fit?.id == extended) }
             try recounted.stop()
         }
 

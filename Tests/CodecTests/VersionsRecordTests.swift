@@ -31,6 +31,7 @@ import Testing
 
     private static let keys: [(String, VersionsRecord.Key)] = [
         ("fit:GROUP:7ece7351ea74", .fit(name: "7ece7351ea74")), ("fit:GROUP:held-back", .fit(name: "held-back")),
+        ("refit:GROUP:attempted", .fitMarker(.attempted)), ("refit:GROUP:outdated", .fitMarker(.outdated)),
         ("edit:GROUP:12-\(hex)", .edit(number: 12, id: hex)),
         ("contacts:GROUP:3/0c4df0f78725/\(hex)", .history(writer: "3", salt: "0c4df0f78725", person: digest)),
         ("contacts:GROUP:intake/0c4df0f78725/\(hex)", .history(writer: "intake", salt: "0c4df0f78725", person: digest)),

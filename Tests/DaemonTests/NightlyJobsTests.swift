@@ -3,7 +3,7 @@ import Model
 import TestSupport
 import Testing
 
-@testable import Supervisor
+@testable import Daemon
 
 @Suite struct NightlyJobsTests {
     /// Berlin has no 02:00 on 28 March 2027, and has it twice on 31 October.

@@ -27,6 +27,7 @@ import Testing
     @Test func randomFilesCauseTheOraclesEventsDespiteKills() throws { try run("random_files") }
     @Test func maintenanceBetweenTwoFilesWarnsOfNobody() throws { try run("between_files") }
     @Test func theFirstFitIsSilentOrCountsItsEvents() throws { try run("first_fit") }
+    @Test func aFitFollowsTheHistoryByItself() throws { try run("own_fits") }
     @Test func aRecountAndANewImportGiveTheRightTiers() throws { try run("reimport") }
     @Test func anonymousOrdersCountForThePersonWithTheirAddress() throws { try run("guests") }
     @Test func addConnectsARunningShopWithoutRefusingAWebhook() throws { try run("adding") }

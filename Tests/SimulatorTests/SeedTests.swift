@@ -349,6 +349,14 @@ import Testing
     }
     #endif
 
+    @Test(arguments: [(Mutation.firstFitNotAwaited, "precedes the first fit"), (.reloadRefits, "a fit has moved")])
+    func aFitThatSubscribersHearOfIsDetected(mutation: Mutation, violation: String) {
+        #expect(
+            (1...UInt64(mutation.seedBudget)).contains { seed in
+                Simulation.run(seed, mutation: mutation).violations.contains { $0.contains(violation) }
+            })
+    }
+
     /// The audit lets the ledger lack a finished one-off campaign, but no other entry.
     @Test func aMissingEntryInTheLedgerIsDetected() {
         let isDetected = (1...UInt64(Mutation.entriesNotWritten.seedBudget)).contains { seed in
@@ -401,6 +409,8 @@ extension Mutation {
         case .digestNotCompared, .staleKeysUnread, .announcementsForgotten, .recountSkipsRecord: 100
         case .undoneImportRead, .strangersOverlooked, .trimmedPastCopies, .damagedCopySealed: 25
         case .restoreNotCopied: 100
+        case .firstFitNotAwaited: 25
+        case .reloadRefits: 60
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }

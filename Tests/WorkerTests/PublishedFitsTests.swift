@@ -81,11 +81,41 @@ import Testing
     @Test func newRulesNeedAFitAtLeastAsNewAsTheCurrentOne() throws {
         let (next, old, current) = (try rules("orders_total > \(Self.orders)"), record(1, [Self.orders]), record(2))
         for records in [[current], [old, current], [current, record(3, [Self.orders], heldBack: true)]] {
-            #expect(state(records).problem(of: next, after: current.fit)?.contains("rfmd fit --apply --config") == true)
+            #expect(
+                state(records).problem(of: next, after: current.fit)?.contains("rfmd fit --extend --config") == true)
         }
         #expect(state([current, old]).problem(of: next, after: current.fit) == nil)
         #expect(state([]).problem(of: next, after: nil) == nil)
         #expect(try state([current]).problem(of: rules("spend_total > 1"), after: current.fit) == nil)
+    }
+
+    @Test func aMarkerOutdatesOnlyTheFitsThatItNames() throws {
+        let (first, held, later) = (record(1), record(2, heldBack: true), record(3))
+        var state = state([first, held])
+        let marker = try #require(state.fits.markerOfOutdatedFits)
+        state.add(VersionsRecord(later))
+        state.add(try #require(VersionsRecord(key: marker.key, value: marker.value, group: "g")))
+        #expect([first, held, later].map(state.fits.isOutdated) == [true, true, false])
+        #expect(published().markerOfOutdatedFits == nil)
+    }
+
+    @Test func anUndoOutdatesTheFitThatItLeavesInForce() {
+        let (earlier, later) = (record(100), record(1))
+        var state = state([earlier])
+        let period = earlier.publishedAt + 10...earlier.publishedAt + 20
+        state.add(UndoneImport(period: period, offsets: 0..<1, timestamps: 0...1).record)
+        #expect(state.fits.isOutdated(earlier) && !state.fits.isOutdated(later))
+    }
+
+    @Test func anExtensionKeepsEveryValueAndTheAge() throws {
+        let (current, next) = (try rules("spend_total > \(Self.spend)"), try rules("orders_total > \(Self.orders)"))
+        var newer = record(2, [Self.spend, Self.orders]).fit
+        newer.statistics = newer.statistics.mapValues { _ in Decimal(coefficient: 9, scale: 0) }
+        let fits = published(record(1))
+        let extended = try #require(fits.extended(for: next.rules, after: current, now: 0) { newer })
+        #expect(extended.fit.statistics.mapValues { $0?.coefficient } == [Self.spend: 5, Self.orders: 9])
+        #expect(extended.publishedAt == record(1).publishedAt)
+        #expect(fits.extended(for: current.rules, after: current, now: 0) { newer } == nil)
     }
 
     @Test func aSlowReaderCannotBringBackAnOlderFit() {

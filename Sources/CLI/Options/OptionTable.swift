@@ -79,17 +79,20 @@ package enum OptionTable {
         CommandSpec(
             "init", "write a commented configuration for Kafka", group: .data,
             details: """
-                With --brokers, it reads the topic's latest records, and picks the built-in format that matches them. \
-                Without --brokers, it does not connect to Kafka. Unless FILE is in /etc/rfmd, rfmd will keep its state \
-                next to FILE.
+                With --brokers, it reads each topic's latest records, and picks the built-in format that matches them. \
+                Without --brokers, it does not connect to Kafka.
 
-                It never overwrites a file. FILE is rfmd.yaml by default, and '-' is standard output.
+                FILE is rfmd.yaml by default, and '-' is standard output. rfmd will keep its state next to FILE. For \
+                the packaged service, name /etc/rfmd/rfmd.yaml, which also gets nightly backups. It overwrites no file \
+                but the package's unchanged example.
                 """,
             options: [
                 Option("brokers", "HOST:PORT", defaultText: "localhost:9092", help: "the brokers, separated by commas"),
-                Option("topic", "TOPIC", defaultText: "shop.events", help: "the topic with the shop's records"),
+                Option(
+                    "topic", "TOPIC", defaultText: "shop.events",
+                    help: "a topic with the shop's records; may be repeated"),
                 Option("format", "NAME", defaultText: "detected", help: "a built-in format, such as shopify"),
-                Option("create-topic", help: "create the topic if it does not exist"),
+                Option("create-topic", help: "create the topics that do not exist"),
                 Option("name", "NAME", help: "give a second installation on the cluster its own group and topics"),
                 optionalYes,
                 Option("currency", "CODE", defaultText: "taken from the sampled records", help: "the shop's currency"),
@@ -339,6 +342,9 @@ package enum OptionTable {
                 Option(
                     "apply", help: "compute a fit from the daemon's state, and put it in force"),
                 Option("from", "FILE", help: "with --apply, apply the fit in this file instead"),
+                Option(
+                    "extend",
+                    help: "add the values that the file's rules lack to the fit in force, as 'rfmd reload' does"),
                 Option("list", help: "list the fits that have been published"),
                 Option("restore", "ID", help: "apply an earlier fit, or one that was held back"),
                 Option("scheduled", help: "run the first fit or a refit if one is due; this is for nightly jobs"),

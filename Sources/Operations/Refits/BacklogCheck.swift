@@ -6,6 +6,7 @@ import Intake
 import Model
 import Offline
 import Settings
+import Threads
 import Topics
 import Worker
 
@@ -14,9 +15,10 @@ package enum BacklogCheck {
     private static let timeoutMilliseconds: Int64 = 10_000
 
     /// Waits for the daemon to catch up. Returns why the state still lacks orders, or nil if it has them all.
-    static func problem(_ configuration: Configuration) throws(TextFailure) -> String? {
+    package static func problem(_ configuration: Configuration) throws(TextFailure) -> String? {
         if try isPullingHistory(configuration) { return "the history of the orders has not been fetched yet" }
-        return try partition(configuration).map { "the daemon has not processed the backlog in \($0) yet" }
+        let partition = try partition(configuration, countsHeldRecords: false)
+        return partition.map { "the daemon has not processed the backlog in \($0) yet" }
     }
 
     /// Waits likewise before a manual fit. That is never refused, because a stopped daemon may need it in order to start.
@@ -31,32 +33,52 @@ package enum BacklogCheck {
     }
 
     /// Returns a partition that still has unprocessed records after the timeout, or nil if the daemon has caught up.
-    package static func partition(_ configuration: Configuration) throws(TextFailure) -> TopicPartition? {
+    package static func partition(_ configuration: Configuration, countsHeldRecords: Bool = true) throws(TextFailure)
+        -> TopicPartition?
+    {
         let client = configuration.brokers(instance: "fit")
         // Check the intake (the mapping and repartition stage) first, because its output is one of the topics checked
         // next.
         if let source = try partition(of: configuration.sources.map(\.topic), client.ofIntake) { return source }
-        return try partition(of: configuration.version.mappings.map(\.topic), client)
+        let inputs = configuration.version.mappings.map(\.topic)
+        return try partition(of: inputs, client, heldBy: countsHeldRecords ? nil : configuration.outputs)
     }
 
-    private static func partition(of topics: [String], _ client: any Brokers) throws(TextFailure)
-        -> TopicPartition?
+    /// With `outputs`, a partition counts as read once its shard holds the next record back for the first fit.
+    private static func partition(of topics: [String], _ client: any Brokers, heldBy outputs: OutputTopics? = nil)
+        throws(TextFailure) -> TopicPartition?
     {
         if topics.isEmpty { return nil }
         let partitions = topics.flatMap(try client.ask(client.topics()).partitions)
         let reader = try client.ask(client.reader())
-        let lag = try client.ask(reader.lag(in: partitions, timeout: timeoutMilliseconds))
+        defer { reader.close() }
+        let deadline = TrustedClock.monotonic() + timeoutMilliseconds
+        var lag = try client.ask(reader.lag(in: partitions, timeout: 0))
         for partition in partitions {
-            if let offsets = lag[partition], try client.ask(hasRecord(partition, offsets, reader)) { return partition }
+            while let offsets = lag[partition], try client.ask(reader.hasBacklog(in: partition, offsets, outputs)) {
+                if TrustedClock.monotonic() > deadline { return partition }
+                lag = try client.ask(reader.unread(of: lag, timeout: 200))
+            }
         }
         return nil
     }
+}
 
+extension TopicReader {
     /// Returns true if the offset range contains a record. Lag alone does not prove that it does: an idle group does
     /// not commit past transaction markers, and offsets may also belong to aborted or deleted records.
-    private static func hasRecord(
-        _ partition: TopicPartition, _ offsets: Range<Int64>, _ reader: any TopicReader
-    ) throws(TransportFailure) -> Bool {
-        try reader.firstCommitted(in: partition, from: offsets.lowerBound, end: offsets.upperBound) != nil
+    fileprivate func hasBacklog(in partition: TopicPartition, _ offsets: Range<Int64>, _ outputs: OutputTopics?)
+        throws(TransportFailure) -> Bool
+    {
+        var wait: FirstFitWait?
+        if let outputs {
+            let last = try lastJournalRecord(in: TopicPartition(topic: outputs.journal, partition: partition.partition))
+            wait = last.flatMap { FirstFitWait($0.genesis, clock: $0.clock, now: TrustedClock().now()) }
+        }
+        let mayBeControl = partition.topic == outputs?.events
+        let isHeld = try firstCommitted(
+            in: partition, from: offsets.lowerBound, end: offsets.upperBound,
+            decode: { wait?.holds($0, mayBeControl: mayBeControl, headers: headers) == true })
+        return isHeld == false
     }
 }

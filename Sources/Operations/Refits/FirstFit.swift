@@ -38,11 +38,15 @@ package enum FirstFit {
     private static func isSilent(
         _ configuration: Configuration, _ client: any Brokers, _ visible: [String: Int32], _ clock: TrustedClock
     ) -> Bool {
-        guard !configuration.hasMarketingDestination, let reader = try? client.reader() else { return false }
+        guard let reader = try? client.reader() else { return false }
         defer { reader.close() }
         let progress = clock.readLimit(timeoutMilliseconds)
         do throws(TransportFailure) {
             if try mayHaveAnnounced(configuration, client, visible, reader, progress: progress) { return false }
+            // A marketing system may have been sent all customers, but not while their history was still being read.
+            if configuration.hasMarketingDestination, try !areAllShardsNew(configuration, visible, reader, clock) {
+                return false
+            }
             return try reader.allShards(of: client, configuration.outputs, progress: progress) { running in
                 // The daemon has created these topics, so one that is not listed is hidden, and may have events.
                 let topics = configuration.outputs.eventTopics(
@@ -50,6 +54,17 @@ package enum FirstFit {
                 return topics.allSatisfy { visible[$0] != nil } && (try? running.ruleset())?.awaitsFit == true
             }
         } catch { return false }
+    }
+
+    private static func areAllShardsNew(
+        _ configuration: Configuration, _ visible: [String: Int32], _ reader: any TopicReader, _ clock: TrustedClock
+    ) throws(TransportFailure) -> Bool {
+        for journal in visible.partitions(of: configuration.outputs.journal) {
+            guard let last = try reader.lastJournalRecord(in: journal),
+                FirstFitWait(last.genesis, clock: last.clock, now: clock.now()) != nil
+            else { return false }
+        }
+        return true
     }
 
     private static func mayHaveAnnounced(

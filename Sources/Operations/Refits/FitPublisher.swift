@@ -79,6 +79,27 @@ package struct FitPublisher {
         reporter.result("Published the fit \(fit.id). Every running daemon in the group will load it within seconds.\n")
     }
 
+    /// Adds the values that the configured rules lack to the fit in force. Returns the reason if nothing was published.
+    package func extendFit() throws(TextFailure) -> String? {
+        let policy = try currentPolicy()
+        let client = configuration.brokers(instance: "fit")
+        guard let running = try client.ask(CommittedRules(comparedTo: configuration, client)).running else {
+            return "there are no customers yet"
+        }
+        let isFirst = policy.fits.inForce(for: running) == nil
+        // An earlier 'rfmd fit --apply' has prepared for the new rules.
+        if isFirst && policy.isFresh { return "the rules already have a fit" }
+        let record = try policy.fits.extended(for: configuration.rules, after: running, now: policy.now) {
+            () throws(TextFailure) in try runner.fit(configuration).fit
+        }
+        guard let record else { return "the rules lack no value that can be added" }
+        if isFirst, let reason = record.fit.reasonNotToApply(for: configuration.rules) { return reason }
+        if try topic.read().fits.records != policy.fits.records { return try extendFit() }
+        try topic.write([VersionsRecord(record).encoded(group: client.group)])
+        reporter.result("Published the fit \(record.fit.id), which moves nobody until the new rules are in force.\n")
+        return nil
+    }
+
     // MARK: Scheduled refits
 
     /// Returns the reason if nothing was published.

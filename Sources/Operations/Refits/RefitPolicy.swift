@@ -32,7 +32,10 @@ package struct RefitPolicy {
 
     private var inForce: FitRecord? { fits.inForce(for: configuration.compiled) }
 
-    private var isFresh: Bool { inForce.map { now - $0.publishedAt < configuration.settings.fit.interval } ?? false }
+    var isFresh: Bool {
+        guard let inForce, !fits.isOutdated(inForce) else { return false }
+        return now - inForce.publishedAt < configuration.settings.fit.interval
+    }
 
     /// Returns the names of the values that the rules read but `fit` lacks.
     private func missingValues(in fit: Fit) -> Set<String> {
@@ -42,7 +45,9 @@ package struct RefitPolicy {
 
     /// Why no new fit is needed yet, or nil if one is due.
     package var reasonToWait: String? {
-        if let held = fits.heldBack, now - held.publishedAt < RefitPolicy.holdBackCooldownMilliseconds {
+        if let held = fits.heldBack, !fits.isOutdated(held),
+            now - held.publishedAt < RefitPolicy.holdBackCooldownMilliseconds
+        {
             return "the refit \(held.fit.id) was held back recently"
         }
         guard let inForce, isFresh, missingValues(in: inForce.fit).isEmpty else { return nil }

@@ -38,6 +38,7 @@ struct LiveRecountPorts: RecountPorts {
         if !losses.aliases.isEmpty || configuration.mayKeepContacts {
             try versions?.prepareRecount(configuration, aliases: losses.aliases)
         }
+        try versions?.outdateFits()
         deletion.reporter.result(losses.commands(spell))
         if losses.keptMerges.isEmpty { return }
         try losses.requestMergesAgain(deletion.client, in: configuration.outputs.requests, deletion.reporter)

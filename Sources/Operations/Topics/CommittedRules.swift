@@ -45,6 +45,11 @@ package struct CommittedRules: Sendable {
             })
     }
 
+    /// The rules of the first shard that has customers, or nil if none has any.
+    package var running: VersionCompatibility.CompiledVersion? {
+        versions.first.flatMap { version in (try? version.ruleset()).map { (version, $0) } }
+    }
+
     /// Why the file must not end the cockpit's campaigns, or nil. One that is paused or already left out has no waiting
     /// actions, and is not in the committed rules.
     package var droppedCampaigns: String? {

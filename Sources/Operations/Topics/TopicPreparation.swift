@@ -71,6 +71,8 @@ package struct TopicPreparation: Sendable {
     package var checkEdits: @Sendable () throws(TransportFailure) -> String? = { nil }
     /// Runs after that if the journal existed already. It receives the journal's partition count.
     package var readJournal: @Sendable (Int32) throws(TransportFailure) -> Void = { _ in }
+    /// Runs at the very end of a preparation that has succeeded.
+    package var finish: @Sendable () -> Void = {}
     /// Runs first, with the existing topics.
     package var lostTopicCheck: LostTopicCheck?
     var retention: ErasureRetention?
@@ -243,6 +245,7 @@ package struct TopicPreparation: Sendable {
             return .failure(.upgradeRefused(DaemonRefusal(reason, exitCode: ExitCode.configuration)))
         }
         if let shards = existing[outputs.journal] { try readJournal(shards) }
+        finish()
         return .success(result)
     }
 

@@ -37,6 +37,11 @@ package struct VersionsTopic {
         try write([VersionsRecord(record).encoded(group: client.group)])
     }
 
+    /// Makes a new fit due, because the orders from which the present one has learned are about to be replaced.
+    package func outdateFits() throws(TextFailure) {
+        if let marker = try read().fits.markerOfOutdatedFits { try write([marker]) }
+    }
+
     /// Reverts some of the log's edits and pauses.
     package func discard(_ edits: [Edit], in log: EditLog, of file: Configuration) throws(TextFailure) {
         let reverts = edits.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }

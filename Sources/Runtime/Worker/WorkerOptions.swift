@@ -30,6 +30,10 @@ package struct WorkerOptions: Sendable {
     package var allowsRebuild: Bool
     /// Finds a shard in the newest backup, for a rebuild.
     package var backedUpShard: @Sendable (Int32) -> BackedUpShard? = { _ in nil }
+    /// How long a new shard waits for the first fit, in ms. It is nil unless somebody is going to make that fit.
+    package var firstFitPatience: Int64?
+    /// True if the history comes from another system, which may be slow or away. The patience then runs from the start.
+    package var pullsHistory = false
     package var bounds = BatchBounds()
     /// How long a fenced producer waits to learn whether its whole instance was replaced, in ms. It is two heartbeat
     /// intervals plus one second.

@@ -33,6 +33,8 @@ package final class DaemonProcess {
     package var otherServices: HealthEndpoints.OtherServices = { ([], []) }
     /// Whether the nightly backup runs with this process's permissions, as under `rfmd serve`.
     package var makesBackups = false
+    /// The jobs of `rfmd serve`, which begins and stops them itself.
+    package var sharedJobs: NightlyJobs?
     private var isSecondDaemon = false
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
@@ -87,8 +89,9 @@ package final class DaemonProcess {
             for warning in topics.warnings { logger.warning(warning.code, warning.message) }
             client.expect(maxRecordBytes: topics.maxInputMessageBytes, maxBatchBytes: topics.maxBatchBytes)
             MemoryLimit.logBudget(configuration.version, partitions: Int(topics.partitions), logger)
-            let environment = Service.Environment(
+            var environment = Service.Environment(
                 client, configuration.outputs, topics, cluster: cluster, allowsRebuild: allowsRebuild)
+            environment.makesFirstFit = true
             let service: Service
             do throws(TransportFailure) {
                 service = try Service(configuration, environment, storage: storage, logger: logger)
@@ -227,6 +230,9 @@ package final class DaemonProcess {
         preparation.readJournal = { [configuration] shards throws(TransportFailure) in
             try KnownTime(configuration.settings).learnFromJournal(of: shards, configuration, client)
         }
+        preparation.finish = { [configuration] in
+            try? FitScheduler.skipFirstFitWithoutHistory(configuration, client)
+        }
         let lookup = TopicLookup(preparation)
         defer { lookup.stop() }
         notifier.status("\(client.terms.connecting) \(client.address)")
@@ -264,11 +270,14 @@ package final class DaemonProcess {
         var stopRequested = false
         var nextExtensionAt: Int64 = 0
         var nextNotifyAt: Int64 = 0
-        var expectsFitUntil: Int64 = 0
         var loggedFits: FitStatus?
         var loggedEdits: EditStatus?
         var loggedSources: SourcesReport?
         var wasPaused = false
+        let jobs = sharedJobs ?? NightlyJobs(logger)
+        if sharedJobs == nil { jobs.begin() }
+        // Under systemd, the periodic refits belong to a timer, which the operator may have masked.
+        let scheduler = FitScheduler(service, jobs, isPeriodic: sharedJobs != nil || getenv("NOTIFY_SOCKET") == nil)
         while true {
             let isResting = hasWorked && !isStopping && !reload.isUnderWay
             if host.wait(milliseconds: isResting ? min(restMilliseconds, Int(notifyIntervalMilliseconds)) : 200) {
@@ -287,6 +296,8 @@ package final class DaemonProcess {
                 if let reason = service.failure, service.endings == nil {
                     logger.error(.workerFailed, "a worker failed: stopping the other workers", [("reason", reason)])
                 }
+                scheduler.stop()
+                if sharedJobs == nil { jobs.stop() }
                 service.requestStop()
             }
             let isAlive = service.longestStallMilliseconds < DaemonProcess.stallLimitMilliseconds
@@ -302,13 +313,9 @@ package final class DaemonProcess {
                 health.recordLag(of: workers)
                 // A new shop cannot have a fit before it has customers, and an import brings both.
                 let isEmpty = workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
-                // A pull brings the customers first, and its fit gets ten minutes after the end of the history.
-                let hasPulls = !configuration.settings.pulls.isEmpty
-                if isEmpty && hasPulls || service.pollers.progress.contains(where: \.isFetchingHistory) {
-                    expectsFitUntil = TrustedClock.monotonic() + 600_000
-                }
                 let isNewShop =
-                    configuration.settings.beginsWithImport && (isEmpty || TrustedClock.monotonic() < expectsFitUntil)
+                    configuration.settings.beginsWithImport && isEmpty || !service.isReady || service.awaitsFirstFit
+                    || scheduler.isFitting
                 let fits = service.fitStatus.flatMap { isNewShop && $0.inForce == nil ? nil : $0 }
                 fits?.log(after: loggedFits, to: logger)
                 loggedFits = fits
@@ -319,6 +326,7 @@ package final class DaemonProcess {
                     sources.log(after: exchange(&loggedSources, with: sources), to: logger)
                 }
                 service.updateFitWatcher()
+                if !isStopping { scheduler.poll() }
                 let isPaused = service.areActionsPaused == true
                 if !exchange(&wasPaused, with: isPaused) && isPaused {
                     logger.warning(

@@ -1,7 +1,6 @@
 // Reloads the daemon's configuration on SIGHUP, which `rfmd reload` and `systemctl reload` send. A new configuration is
-// applied either in full or not at all. Before that, the reload may have to wait for the brokers, either to create
-// topics or to read the fit that the new rules need. A fit is the churn model and population statistics that `rfmd fit`
-// publishes.
+// applied either in full or not at all. Before that, the reload may have to create topics, or to add the values that the
+// new rules lack to the fit in force. A fit is the churn model and population statistics that rules can read.
 import Codec
 import Config
 import Folders
@@ -26,6 +25,8 @@ final class Reload {
     /// Those who are waiting for the result.
     private var requesters: [ReloadRequest] = []
     private var attempt: Attempt?
+    /// It outlasts an attempt that has timed out, so that the next one can wait for the same result.
+    private var fitExtension: FitExtension?
     /// Stops the daemon and starts it again, which is how it comes to read a new input. Only `rfmd serve` can do that.
     var restart: (() -> Void)?
     /// Whether the running configuration's `PortraitNames` have been saved to disk. These are the names of its
@@ -40,7 +41,8 @@ final class Reload {
     }
 
     private enum Step {
-        case readingFits(FitWatcher)
+        case readingFits(FitWatcher, isExtended: Bool)
+        case extendingFit(FitExtension)
         case preparingTopics(any TopicAdmin, TopicLookup)
     }
 
@@ -78,9 +80,12 @@ final class Reload {
         guard let attempt else { return }
         let isOverdue = TrustedClock.monotonic() >= attempt.deadline
         switch attempt.step {
-        case .readingFits(let watcher):
-            if watcher.hasCaughtUp { return checkFit(attempt.next) }
+        case .readingFits(let watcher, let isExtended):
+            if watcher.hasCaughtUp { return checkFit(attempt.next, isExtended: isExtended) }
             if isOverdue { reject(["no broker is responding: cannot read the fit that the new rules need"]) }
+        case .extendingFit(let job):
+            if !job.isRunning { return readFits(attempt.next, isExtended: true) }
+            if isOverdue { reject(["rfmd is still computing the values that the new rules lack: reload again soon"]) }
         case .preparingTopics(let admin, let lookup):
             admin.poll()
             switch lookup.poll() {
@@ -115,26 +120,41 @@ final class Reload {
         // These come after the daemon's own reasons, because they may advise a restart that would not find the state.
         if let objections = request.offer?.objections, !objections.isEmpty { return reject(objections) }
         let fit = service.fitStatus?.inForce?.fit
-        let hasFit = !next.rules.needsFit || fit != nil && fit?.shortfall(for: next.compiled) == nil
-        if hasFit && !next.settings.cockpit.allowsEditing { return checkFit(next) }
-        // The new rules may need a fit that `rfmd fit` has only just published. Read the topic first, so that the
-        // rules never run without their fit.
-        attempt = Attempt(
-            next: next, step: .readingFits(.started(service.fits, environment.client, environment.outputs)))
+        let hasFit = !next.rules.needsFit || fit?.lacksValues(for: next.rules, after: running.rules) == false
+        if hasFit && !next.settings.cockpit.allowsEditing { return checkFit(next, isExtended: false) }
+        readFits(next, isExtended: false)
     }
 
-    private func checkFit(_ next: Configuration) {
+    /// The new rules may need a fit that has only just been published. Reading the topic first ensures that they never
+    /// run without it.
+    private func readFits(_ next: Configuration, isExtended: Bool) {
+        guard let service = target?.service else { preconditionFailure("fits were read before the service started") }
+        let watcher = FitWatcher.started(service.fits, service.environment.client, service.environment.outputs)
+        attempt = Attempt(next: next, step: .readingFits(watcher, isExtended: isExtended))
+    }
+
+    private func checkFit(_ next: Configuration, isExtended: Bool) {
         guard let service = target?.service else { preconditionFailure("a fit was checked before the service started") }
         closeAttempt()
         let fits = service.fits.current
         let edited = LiveConfiguration(next).edited(by: fits).compiled
-        let problem =
-            VersionCompatibility.problem(of: edited, after: service.edited.compiled)
-            ?? fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit)
-        if let problem { return reject([problem]) }
+        let current = service.edited.compiled
+        if let problem = VersionCompatibility.problem(of: edited, after: current) { return reject([problem]) }
         if let refusal = overrideChanges(under: next)?.refusal { return reject([refusal]) }
         let dropped = fits.map { next.droppedCampaigns(after: running, $0) } ?? []
         if !dropped.isEmpty { return reject(dropped) }
+        if !isExtended && fits?.fits.needsExtension(for: edited.rules, after: current) == true {
+            let earlier = fitExtension.flatMap { $0.isRunning && $0.rules == next.version.digest ? $0 : nil }
+            let job = earlier ?? FitExtension(for: next)
+            (fitExtension, attempt) = (job, Attempt(next: next, step: .extendingFit(job)))
+            return
+        }
+        let failure = isExtended ? fitExtension?.failure : nil
+        if let problem = fits?.problem(of: edited, after: service.fitStatus?.inForce?.fit) {
+            return reject([failure ?? problem])
+        }
+        // Rules that had no fit can also do without one until the next scheduled fit.
+        if let failure { logger.warning(.fitMissing, "the new rules begin without a fit", [("reason", failure)]) }
         prepareTopics(next, service.environment.client)
     }
 
@@ -230,8 +250,8 @@ final class Reload {
 
     private func closeAttempt() {
         switch attempt?.step {
-        case nil: break
-        case .readingFits(let watcher)?: watcher.requestStop()
+        case nil, .extendingFit?: break
+        case .readingFits(let watcher, _)?: watcher.requestStop()
         case .preparingTopics(let admin, let lookup)?:
             lookup.stop()
             admin.close()

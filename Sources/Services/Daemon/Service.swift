@@ -22,6 +22,7 @@ package final class Service: Sendable {
     /// The stage that maps source records and repartitions them by customer, or nil if every input is read directly.
     let intake: IntakeStage?
     let pollers: Pollers
+    let pulls = PullExchange()
     private let intakeWatch: (any IntakeWatch)?
     let trimmer: JournalTrimmer
     private let keeper: SnapshotKeeper
@@ -48,6 +49,8 @@ package final class Service: Sendable {
         /// The largest expected message size, in bytes. Producers grow their buffers if a larger one arrives.
         var messageBytes: Int
         var allowsRebuild: Bool
+        /// Whether a `FitScheduler` makes the first fit, so that new shards can wait for it.
+        var makesFirstFit = false
 
         package init(
             _ client: any Brokers, _ outputs: OutputTopics, _ topics: TopicPreparation.Result, cluster: String,
@@ -96,7 +99,7 @@ package final class Service: Sendable {
         let client = environment.client
         let messageBytes = environment.messageBytes
         intakeWatch = configuration.sources.isEmpty ? nil : client.watchIntake(environment.outputs, isDormant: false)
-        let pulls = PullExchange()
+        pulls.goesFirst = environment.makesFirstFit
         pollers = Pollers(client, exchange: pulls, clock: clock, logger: logger)
         intake =
             configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log, pulls)
@@ -114,6 +117,8 @@ package final class Service: Sendable {
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
             options.editing = live.editing
+            if environment.makesFirstFit { options.firstFitPatience = FirstFitWait.patienceMilliseconds }
+            options.pullsHistory = !settings.pulls.isEmpty
             options.bootstrap = client.address
             options.backedUpShard = { [folder = BackupFolder(settings)] in folder.shard($0) }
             var ports = WorkerPorts(
@@ -215,6 +220,11 @@ package final class Service: Sendable {
         }
     }
 
+    /// The file that was loaded last.
+    var configuration: Configuration { configured.withLock { $0.file } }
+
+    var awaitsFirstFit: Bool { workers.contains { $0.status.shards.contains(where: \.awaitsFirstFit) } }
+
     var edited: LiveConfiguration.Edited { configured.withLock { $0 }.edited(by: fits.current) }
 
     var editStatus: EditStatus? {
@@ -230,11 +240,11 @@ package final class Service: Sendable {
 
     package func start() {
         intake?.start()
-        pollers.apply(configured.withLock { $0.file })
+        let file = configuration
+        pollers.apply(file)
         for worker in workers { worker.start() }
         keeper.start(clock: clock)
         copying.start()
-        let file = configured.withLock { $0.file }
         if file.settings.hasRemoteTopics {
             shardWatch.start(environment, inputs: file.version.mappings.map(\.topic), workers, intake)
         }

@@ -23,6 +23,7 @@ enum StatusLine {
             "\(phases); \(shardSummary)"
             + "\(customers.counted("customer")), lag \(lag); "
             + "records \(counts.consumed), events \(totals.events), dead letters \(totals.deadLetters)"
+        if shards.contains(where: \.awaitsFirstFit) { line += ", waiting for the first fit" }
         // The remaining counters only appear when something is wrong.
         if totals.recoveries > 0 { line += ", recoveries \(totals.recoveries)" }
         for reason in RejectionReason.shardLimits where counts[reason] > 0 {

@@ -81,10 +81,8 @@ package final class ServeProcess {
             if TrustedClock.monotonic() < nextReportAt { continue }
             nextReportAt = TrustedClock.monotonic() + 1_000
             report()
-            if !configuration.settings.pulls.isEmpty, let status = try? board.status(of: .daemon, at: nil) {
-                jobs.notePulls(in: status)
-            }
-            jobs.poll(configuration, isDaemonReady: daemon.phase == .ready)
+            // A backup does not need the daemon, and deletes expired ones. The daemon polls for the fit.
+            if configuration.settings.backup.folder != nil { jobs.poll(.backup, configuration) }
             if TrustedClock.monotonic() < nextTrimAt || configuration.settings.keepsFreedMemory { continue }
             nextTrimAt = TrustedClock.monotonic() + 10_000
             ProcessSetup.returnFreedMemory()
@@ -118,12 +116,12 @@ package final class ServeProcess {
         guard daemon.isDueToStart, !undo.isRunning else { return standInForDaemon() }
         standIn = nil
         let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
-        startIfDue(daemon) { [hooks, daemon, services] configuration, host in
+        startIfDue(daemon) { [hooks, daemon, services, jobs] configuration, host in
             let process = DaemonProcess(
                 configuration, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
             process.otherServices = { (ServeProcess.checks(of: others), services.problems) }
-            process.makesBackups = true
+            (process.makesBackups, process.sharedJobs) = (true, jobs)
             process.restartForNewInputs(with: daemon.restart)
             return process.run()
         }

@@ -3,6 +3,7 @@
 // ends when the daemon has caught up and the cockpit shows the result.
 import Cockpit
 import Config
+import Daemon
 import Folders
 import Hosting
 import Model

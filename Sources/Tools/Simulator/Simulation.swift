@@ -52,6 +52,7 @@ public enum Simulation {
         if mutation == nil { options.profileRules = ProfileAudit.rules(of: seed) }
         mutation?.bias(&options)
         if mutation?.needsUndo ?? RestoreDrill.undoesImport(seed) { RestoreDrill.adaptForUndo(&options) }
+        if mutation?.needsOwnFits ?? OwnFits.isEnabled(options) { OwnFits.adapt(&options) }
         if mutation?.needsCopies ?? CopyOptions.isEnabled(seed) { CopyOptions.adapt(&options) }
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")

@@ -33,7 +33,7 @@ final class JournalCollector: Sendable {
             nextOffsets[partition] = offset + 1
             if partition.topic == versionsTopic {
                 let key = String(decoding: record.key ?? [], as: UTF8.self)
-                if ["fit:", "contacts:", "profiles:", "restore:"].contains(where: key.hasPrefix) { return }
+                if ["fit:", "refit:", "contacts:", "profiles:", "restore:"].contains(where: key.hasPrefix) { return }
                 guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
                     return fail("\(partition), offset \(offset): invalid key '\(key)'")
                 }

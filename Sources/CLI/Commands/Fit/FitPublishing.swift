@@ -1,4 +1,4 @@
-// Implements the --apply, --restore, --list and --scheduled options of `rfmd fit`. A fit is a churn model plus
+// Implements the --apply, --extend, --restore, --list and --scheduled options of `rfmd fit`. A fit is a churn model plus
 // population statistics. It is published to a Kafka topic, and every daemon in the consumer group loads it from there.
 // A scheduled fit that would move too many customers to another segment is "held back": it is published but not
 // activated.
@@ -19,7 +19,7 @@ import Worker
 enum FitPublishing {
     /// Pairs the option that selects each action with the other options that the action accepts, apart from --config.
     private static let actions = [
-        ("apply", ["from", "horizon"]), ("restore", []), ("list", ["json"]), ("scheduled", []),
+        ("apply", ["from", "horizon"]), ("extend", []), ("restore", []), ("list", ["json"]), ("scheduled", []),
     ]
 
     /// Runs the action selected on the command line. Returns false if no action was selected.
@@ -27,7 +27,7 @@ enum FitPublishing {
         guard let action = try action(invocation) else { return false }
         let horizon = try invocation.horizon()
         let step = try run(action, invocation, horizon: horizon)
-        step.show(afterMachineOutput: action == "scheduled" || invocation.flags.contains("json"))
+        step.show(afterMachineOutput: ["scheduled", "extend"].contains(action) || invocation.flags.contains("json"))
         return true
     }
 
@@ -69,7 +69,7 @@ enum FitPublishing {
             try publisher.activate(fitFromFile)
         } else if action == "apply" {
             try publisher.activateNewFit(horizon: horizon)
-        } else if let reason = try publisher.refitIfDue() {
+        } else if let reason = try action == "extend" ? publisher.extendFit() : publisher.refitIfDue() {
             printNothingToDo(reason)
         }
         return NextStep("see which fit is in force", invocation.suggestedCommand(["fit", "--list"]))

@@ -1,22 +1,27 @@
 // Waits a while for the history of a new shop and fits the model, so that the link does not open an empty cockpit.
+import Codec
 import Config
+import Daemon
 import Hosting
 import Model
 import Processes
 import Reporting
+import Rules
 import Settings
-import Supervisor
 import TextIO
 import Threads
+import Topics
+import Worker
 
 enum FirstPull {
     private static let patienceSeconds = 120
 
-    static func follow(_ settings: Settings) {
+    static func follow(_ configuration: Configuration) {
+        let settings = configuration.settings
         do throws(TextFailure) {
             if let count = try awaitHistory(settings) {
                 printOut("Fetched \(count.counted("order")).\n")
-                return try fit(settings)
+                return try fit(configuration)
             }
         } catch { printError("\(error.text)\n") }
         printOut("rfmd goes on fetching the history, and then fits the model. 'rfmd status' shows the progress.\n")
@@ -38,10 +43,20 @@ enum FirstPull {
         return nil
     }
 
-    /// The nightly jobs begin only after this, so no other fit is running.
-    private static func fit(_ settings: Settings) throws(TextFailure) {
+    /// Shows the daemon's first fit. Without one, a further attempt says why there is none.
+    private static func fit(_ configuration: Configuration) throws(TextFailure) {
+        let deadline = TrustedClock.monotonic() + Int64(patienceSeconds) * 1_000
+        var fits = try VersionsTopic.read(configuration).fits
+        while configuration.emitFrom == nil, fits.isFirstAwaited(by: configuration.rules) {
+            if TrustedClock.monotonic() > deadline { return printOut("rfmd goes on fitting the model.\n") }
+            TrustedClock().sleep(200)
+            fits = try VersionsTopic.read(configuration).fits
+        }
+        if let fit = fits.inForce(for: configuration.compiled)?.fit {
+            return printOut("Published the fit \(fit.id), based on \(Int(fit.customers).counted("customer")).\n")
+        }
         // A child with limits ends with this process.
-        let child = try NightlyJob.fit.start(settings, limits: .init(memoryBytes: .max, seconds: 3_600))
+        let child = try NightlyJob.fit.start(configuration.settings, limits: .init(memoryBytes: .max, seconds: 3_600))
         let output = child.waitForExit(patience: patienceSeconds).output
         printOut("\(output.split(separator: "\n").last ?? "")\n")
     }

@@ -6,6 +6,7 @@ import Folders
 import Glibc
 import HTTPServer
 import History
+import Hosting
 import Import
 import ImportSending
 import Intake
@@ -67,6 +68,7 @@ enum ServeCommand {
         } else {
             try compareOptions(configuration, given)
         }
+        configuration.settings.log.apply()
         for service in [ServiceFile.Service.cockpit, .sender] { invocation.warnOfLostFiles(of: service, configuration) }
         let hooks = ServeProcess.Hooks(
             findRepair: { [invocation] in RepairChoice.finder($0, invocation) },
@@ -77,7 +79,7 @@ enum ServeCommand {
                     awaitImportedOrders(configuration)
                     explainOldOrders(files.importer, configuration)
                 }
-                if isFirstPull && failures["daemon"] == nil { FirstPull.follow(configuration.settings) }
+                if isFirstPull && failures["daemon"] == nil { FirstPull.follow(configuration) }
                 welcome(invocation, configuration, failures)
             })
         let allowsRebuild = invocation.flags.contains("rebuild")

@@ -11,6 +11,7 @@ package struct VersionsRecord: Equatable, Sendable {
         /// A rules version. It is the only kind that belongs to no group.
         case rules(Digest)
         case fit(name: String)
+        case fitMarker(FitMarker)
         /// One attempt to write the revision with this number.
         case edit(number: Int, id: String)
         /// One writer's copy of a person's contact history.
@@ -23,6 +24,13 @@ package struct VersionsRecord: Equatable, Sendable {
         /// The trace of a cockpit that has revoked a token, or changed or removed a user.
         case accessMarker
         case undoneImport(name: String)
+    }
+
+    package enum FitMarker: String, Sendable {
+        /// A new installation's attempt at its first fit has ended, so its shards wait no longer.
+        case attempted
+        /// Names the fits whose orders have changed since.
+        case outdated
     }
 
     package enum PauseCounter: String, Sendable { case paused, resumed, restored }
@@ -99,7 +107,7 @@ package struct VersionsRecord: Equatable, Sendable {
     /// Whether backups and restores carry the record. The markers describe topics and files that a restore replaces.
     package var isLasting: Bool {
         switch key {
-        case .rules, .fit, .edit, .history, .complete, .pause, .undoneImport: true
+        case .rules, .fit, .fitMarker, .edit, .history, .complete, .pause, .undoneImport: true
         case .restoreMarker, .profileMarker, .accessMarker: false
         }
     }
@@ -115,9 +123,13 @@ package struct VersionsRecord: Equatable, Sendable {
             var sum = preferred.history ?? ContactHistory()
             sum.add(history)
             return VersionsRecord(key, sum.encoded)
+        case .fitMarker(.outdated):
+            let times = Set([value, preferred.value].flatMap { $0?.split(separator: UInt8(ascii: " ")) ?? [] })
+            let sorted = times.sorted { $0.lexicographicallyPrecedes($1) }
+            return VersionsRecord(key, Array(sorted.joined(separator: [UInt8(ascii: " ")])))
         case .pause:
             return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
-        case .fit, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport:
+        case .fit, .fitMarker, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport:
             return preferred
         }
     }
@@ -128,6 +140,7 @@ extension VersionsRecord.Key {
         switch self {
         case .rules(let digest): "rules:\(digest)"
         case .fit(let name): "fit:\(group):\(name)"
+        case .fitMarker(let marker): "refit:\(group):\(marker.rawValue)"
         case .edit(let number, let id): "edit:\(group):\(number)-\(id)"
         case .history(let writer, let salt, let person): "contacts:\(group):\(writer)/\(salt)/\(person)"
         case .complete(let shard): "contacts:\(group):\(shard)/complete"
@@ -149,6 +162,7 @@ extension VersionsRecord.Key {
             switch kind {
             case "contacts" where isOfGroup: Self.contactKey(name)
             case "fit" where isOfGroup: .fit(name: Self.text(name))
+            case "refit" where isOfGroup: VersionsRecord.FitMarker(rawValue: Self.text(name)).map(Self.fitMarker)
             case "undone" where isOfGroup: .undoneImport(name: Self.text(name))
             case "edit" where isOfGroup: Self.editKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)

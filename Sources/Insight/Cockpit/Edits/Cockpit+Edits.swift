@@ -151,24 +151,14 @@ extension Cockpit {
         return plan
     }
 
-    /// Returns the fit to publish, if the one in force lacks something. Whatever the current rules read keeps its value
-    /// and its age, so that only the edit moves customers and the next refit is not put off.
+    /// Returns the fit to publish, if the one in force lacks something.
     func newFit(for next: VersionCompatibility.CompiledVersion, _ state: EditState) throws(Problem) -> FitRecord? {
         let current = state.inForce.compiled
         guard next.rules.needsFit else { return nil }
         if let reason = VersionCompatibility.problem(of: next, after: current) { throw .invalidEdit("changes", reason) }
-        func fresh() throws(Problem) -> Fit { try fitter.fit(next, covering: [state.original.compiled.rules]) }
-        guard let record = state.published.fits.inForce(for: current) else {
-            // Rules that are waiting for their first fit go on waiting.
-            return current.rules.needsFit ? nil : FitRecord(try fresh(), publishedAt: options.now())
+        return try state.published.fits.extended(for: next.rules, after: current, now: options.now()) {
+            () throws(Problem) in try fitter.fit(next, covering: [state.original.compiled.rules])
         }
-        var fit = record.fit
-        let lacksModel = fit.model == nil && next.rules.needsModel && !current.rules.needsModel
-        guard lacksModel || fit.shortfall(for: next) != nil else { return nil }
-        let additions = try fresh()
-        fit.statistics.merge(additions.statistics) { old, _ in old }
-        if lacksModel { fit.model = additions.model }
-        return FitRecord(fit, publishedAt: record.publishedAt)
     }
 
     /// Reverts finished one-off campaigns, which frees their playbooks. Call it once a second, off the main thread.

@@ -51,27 +51,27 @@ extension Cockpit {
 
     /// Returns the rules to use for previewing `candidate`. If they need a fit, also returns where that fit comes from.
     ///
-    /// Unchanged rules use the daemon's fit, or no fit if the daemon has none, so that the preview matches what the
-    /// daemon does. Changed rules use the daemon's fit if it has everything that they need. Otherwise they get a new
-    /// fit just for this preview.
+    /// The preview matches what the daemon would do: the rules get the daemon's fit, extended by the values that they
+    /// lack. If the daemon has no fit, only changed rules get one, just for this preview.
     func fitted(
         _ candidate: VersionCompatibility.CompiledVersion
     ) throws(Problem) -> (rules: Ruleset, fit: PreviewFit?) {
         guard candidate.rules.needsFit else { return (candidate.rules, nil) }
         let active = try fitter.shards.activeRules()
         let (version, running) = (candidate.version, active.version)
+        if var fit = running.fit {
+            let lacksValues = fit.lacksValues(for: candidate.rules, after: active.rules)
+            if lacksValues { fit = fit.adding(try fitter.fit(candidate), for: candidate.rules, after: active.rules) }
+            return (version.ruleset(with: fit), PreviewFit(fit: fit, isPreviewOnly: lacksValues))
+        }
         // The rule of a tag or of an automated campaign can need a model or further statistics, even if the segment
         // rules and the warnings are unchanged.
         let isUnchanged =
             version.ladders == running.ladders && version.warnings == running.warnings
             && version.scores == running.scores && candidate.rules.needsModel == active.rules.needsModel
             && Set(candidate.rules.statistics).isSubset(of: active.rules.statistics)
-        let isRunningFitSufficient = running.fit.map {
-            candidate.rules.statistics(missingFrom: $0).isEmpty && ($0.model != nil || !candidate.rules.needsModel)
-        }
-        let isPreviewOnly = !isUnchanged && isRunningFitSufficient != true
-        let fit = isPreviewOnly ? try fitter.fit(candidate) : running.fit
-        return (version.ruleset(with: fit), PreviewFit(fit: fit, isPreviewOnly: isPreviewOnly))
+        let fit = isUnchanged ? nil : try fitter.fit(candidate)
+        return (version.ruleset(with: fit), PreviewFit(fit: fit, isPreviewOnly: !isUnchanged))
     }
 }
 

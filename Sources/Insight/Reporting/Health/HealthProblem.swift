@@ -28,6 +28,7 @@ package struct HealthProblem: Equatable, Sendable {
         case actionsPaused = "actions_paused"
         case reloadRejected = "reload_rejected"
         case editsLeftOut = "edits_left_out"
+        case fitOutdated = "fit_outdated"
 
         /// Whether a failed check of /readyz says the same. No other problem affects the readiness.
         package var failsReadiness: Bool { self == .logDamaged || self == .serviceStopped }

@@ -9,7 +9,7 @@ package protocol RecountPorts {
     /// Leaves the files from which an interrupted run resumes.
     func noteBeginning(hasRestore: Bool) throws
     func setRestoreMarker(_ isSet: Bool) throws
-    /// Saves the merges and the contacts in topics that stay.
+    /// Saves the merges and the contacts in topics that stay, and makes a new fit due.
     func carryOver() throws
     func deleteTopics(_ names: [String]) throws
     func setSnapshotsAside() throws

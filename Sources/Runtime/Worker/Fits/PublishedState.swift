@@ -25,6 +25,7 @@ package struct PublishedState: Sendable, Equatable {
     package mutating func add(_ record: VersionsRecord) {
         switch record.key {
         case .fit: fits.add(record)
+        case .fitMarker(let marker): fits.note(marker, record.value)
         case .edit: edits.add(record)
         case .pause: pause.add(record)
         case .restoreMarker: isRestoring = RestoreMarker.isSet(record)
@@ -62,7 +63,7 @@ package struct PublishedState: Sendable, Equatable {
         if edits.head > 0 && fits.inForce(for: next) != nil { return nil }
         let newer = fits.records.filter { $0.heldBackShare == nil }.prefix { $0.fit != fit }
         if newer.contains(where: { $0.fit.shortfall(for: next) == nil }) { return nil }
-        return "the fit in force, \(fit.id), \(shortfall). First run 'rfmd fit --apply --config FILE' with the new "
+        return "the fit in force, \(fit.id), \(shortfall). First run 'rfmd fit --extend --config FILE' with the new "
             + "configuration file, then try again"
     }
 }

@@ -311,6 +311,8 @@ final class IntakeAssignment {
         if mapper.watch.followsPulls {
             mapper.watch.notePulls(ports.pulls?.take(readUpTo: sourceOffsets) ?? [:], now: now.knownTime)
         }
+        let readsOnlyPulls = ports.pulls?.goesFirst == true && mapper.watch.isPullingHistory
+        records.onlyTopics = readsOnlyPulls ? Set(options.watch.pullPatience.keys) : nil
         mapper.watch.noteWatermark(readUntil, answeredAt: records.answeredAt(member.source), now: now.knownTime)
         // Compute the read-until time before mapping more records, so that it covers only committed events.
         addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)

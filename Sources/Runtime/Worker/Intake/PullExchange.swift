@@ -13,11 +13,19 @@ package final class PullExchange: Sendable {
     }
 
     private let state = Mutex(State())
+    private let isFirst = Atomic(false)
 
     /// With only the newest offer, an intake that stays behind during a long history would never adopt one.
     private static let maxOffers = 64
 
     package init() {}
+
+    /// While this is true and a pull is fetching its history, the intake reads no other source. A live order would
+    /// otherwise keep the rest of that history from a shard that is waiting for the first fit.
+    package var goesFirst: Bool {
+        get { isFirst.load(ordering: .relaxed) }
+        set { isFirst.store(newValue, ordering: .relaxed) }
+    }
 
     // MARK: For the poller
 

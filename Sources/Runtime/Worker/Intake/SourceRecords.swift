@@ -22,6 +22,9 @@ struct SourceRecords {
     /// The last released record of each input that has advanced since `finishBatch`, by its index in `inputs`.
     private var lastRecords: [Int: RecordFingerprint] = [:]
 
+    /// If it is set, the records of all other sources stay in their buffers.
+    var onlyTopics: Set<String>?
+
     /// `positions` contains the next offset to read in each partition.
     init(_ positions: [(TopicPartition, Int64)], relay: [(TopicPartition, Int64)] = []) {
         inputs = (positions + relay).map { InputBuffer($0.0, from: $0.1) }
@@ -63,7 +66,7 @@ struct SourceRecords {
     func next(wallTime: Int64, _ source: any RecordSource) -> Int? {
         var first: Int?
         var earliest = Int64.max
-        for index in 0..<sourceCount {
+        for index in 0..<sourceCount where isRead(index) {
             if inputs[index].bufferedCount == 0 {
                 if inputs[index].caughtUpAt(source.endOffset(of: inputs[index].partition), wallTime: wallTime) == nil {
                     return nil
@@ -76,10 +79,12 @@ struct SourceRecords {
         return first
     }
 
+    private func isRead(_ index: Int) -> Bool { onlyTopics?.contains(inputs[index].partition.topic) != false }
+
     /// Returns up to `limit` records from this input, stopping as soon as another input has an earlier record.
     func nextRecords(of index: Int, wallTime: Int64, limit: Int) -> ArraySlice<RawRecord> {
         var until = Int64.max
-        for other in 0..<sourceCount where other != index && inputs[other].bufferedCount > 0 {
+        for other in 0..<sourceCount where other != index && inputs[other].bufferedCount > 0 && isRead(other) {
             until = min(until, inputs[other].records[inputs[other].head].timestamp ?? wallTime)
         }
         let waiting = inputs[index].records[inputs[index].head...].prefix(limit)

@@ -18,6 +18,8 @@ final class ActiveShard {
     private let snapshotInterval: Int64
     private let clock: TrustedClock
     private var isCleanupDue = false
+    /// When the shard had read its history and began to wait for the first fit, on the `TrustedClock.elapsed` clock.
+    var awaitsFitSince: Int64?
     private(set) var lastWrittenSnapshot: WorkerStatus.Snapshot?
     /// The commit time of the oldest batch that is not in a snapshot yet.
     private(set) var unsavedSince: Int64?
@@ -37,6 +39,7 @@ final class ActiveShard {
         if case .snapshot(let batch) = recovered.point { shard.lastSnapshotBatch = batch }
         snapshotInterval = session.options.snapshotInterval
         clock = session.ports.clock
+        if session.options.pullsHistory { awaitsFitSince = clock.elapsed() }
         // Take the first snapshot early if the newest one is out of date. Otherwise a shard that keeps moving between
         // workers before a snapshot is due would never get one, and each recovery would have more to replay.
         let hasUnsavedBatches =

@@ -119,7 +119,7 @@ final class AssignedShards {
         let (wallTime, leaptTo) = ports.clock.read()
         if (shard.versionDigest != configured.digest || active.profiles.needsSweep) && shard.engine.isSettled {
             try shard.checkCompatible(configured, session.versions)
-            return sliceTowardsConfiguredVersion(shard, wallTime: wallTime)
+            return sliceTowardsConfiguredVersion(active, wallTime: wallTime)
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
         // moment. Wait for the clock to settle rather than rejecting the records.
@@ -127,16 +127,31 @@ final class AssignedShards {
             if clockReminder.isDue(at: ports.clock.elapsed()) { session.observe(.waitingForClock(shard: shard.index)) }
             return nil
         }
-        if var slice = shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets(of: shard)) {
+        if var slice = cutSlice(active, wallTime: wallTime) {
             slice.leaptTo = leaptTo
             return slice
         }
         return active.needsIdleBatch || active.profiles.needsBatch ? shard.emptySlice(wallTime: wallTime) : nil
     }
 
-    private func sliceTowardsConfiguredVersion(_ shard: Shard, wallTime: Int64) -> Slice? {
-        let configured = session.configuredVersion
-        switch shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard)) {
+    private func cutSlice(_ active: ActiveShard, wallTime: Int64) -> Slice? {
+        let (shard, endOffsets) = (active.shard, endOffsets(of: active.shard))
+        guard let wait = active.firstFitWait(session) else {
+            return shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets)
+        }
+        let counts = shard.recordCounts(before: wait, headers: source.headers)
+        let isAtEnd = zip(shard.inputs, endOffsets).allSatisfy { $0.caughtUpAt($1, wallTime: wallTime) != nil }
+        let holdsRecord = zip(shard.inputs, counts).contains { $1 < $0.bufferedCount }
+        if isAtEnd || holdsRecord { active.awaitsFitSince = active.awaitsFitSince ?? ports.clock.elapsed() }
+        return shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets, history: (wait, counts))
+    }
+
+    private func sliceTowardsConfiguredVersion(_ active: ActiveShard, wallTime: Int64) -> Slice? {
+        let (shard, configured) = (active.shard, session.configuredVersion)
+        let step =
+            active.takesVersionSilently(session)
+            ? .install : shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard))
+        switch step {
         case .wait:
             return nil
         case .advanceClock(let time):

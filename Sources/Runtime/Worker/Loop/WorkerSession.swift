@@ -142,7 +142,7 @@ final class WorkerSession {
             return
         }
         stage = .recovering
-        reporter.noteRecovery(at: context.ports.clock.elapsed())
+        reporter.noteRecovery(at: context.ports.clock.elapsed(), context.options)
         // The group coordinator has responded, so clear any earlier connection problem.
         context.member.noteConnection(nil)
         let recovered = try AssignmentRecovery(context, assignment).recover(retained)

@@ -26,11 +26,18 @@ extension LogReader {
     package func firstCommitted(
         in partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void = {}
     ) throws(TransportFailure) -> CopiedRecord? {
-        var first: CopiedRecord?
+        try firstCommitted(in: partition, from: from, end: end, progress: progress, decode: { CopiedRecord($0) })
+    }
+
+    package func firstCommitted<Value>(
+        in partition: TopicPartition, from: Int64, end: Int64, progress: () throws(TransportFailure) -> Void = {},
+        decode: (RawRecord) -> Value
+    ) throws(TransportFailure) -> Value? {
+        var first: Value?
         do throws(TransportFailure) {
             try readSkippingDeleted(partition, from: from, end: end, progress: progress) {
                 record throws(TransportFailure) in
-                first = CopiedRecord(record)
+                first = decode(record)
                 throw .abort("one record is enough")
             }
         } catch { if first == nil { throw error } }

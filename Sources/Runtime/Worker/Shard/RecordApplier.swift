@@ -34,6 +34,8 @@ package struct RecordContext {
     /// read them.
     package var attributes: CloudEventAttributes?
 
+    static let backfillHeader = "rfm-backfill"
+
     package init(input: Int, key: UnsafeRawBufferPointer?, timestamp: Int64?, wallTime: Int64) {
         self.input = input
         self.key = key
@@ -54,7 +56,7 @@ package struct RecordContext {
     package mutating func readHeaders(_ headers: [RecordHeader], _ mapping: Mapping) {
         for header in headers {
             switch header.name {
-            case "rfm-backfill":
+            case RecordContext.backfillHeader:
                 isBackfill = true
                 isReimported = header.value?.elementsEqual("told".utf8) == true
             case "rfm-adds-to-order": addsToOrder = true

@@ -42,6 +42,7 @@ extension Shard {
             counts.add(cursors[index].counts.records)
             // The journal counts fillers, but the metrics do not, because no producer sent them.
             cursors[index].counts.records.accepted -= cursors[index].fillers
+            lateOrders += cursors[index].lateOrders
             if cursors[index].fillers > 0 { pending.hasFiller = true }
             self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(cursors[index].counts)
             if starts[index] < ends[index] {
@@ -77,6 +78,7 @@ extension Shard {
         var counts = TopicRecordCounts()
         /// The number of control records that name no customer.
         var fillers: UInt64 = 0
+        var lateOrders: UInt64 = 0
 
         init(nextIndex: Int, end: Int, sentUpTo: Int64) {
             (self.nextIndex, self.end, self.sentUpTo) = (nextIndex, end, sentUpTo)
@@ -91,6 +93,8 @@ extension Shard {
     ) {
         let (applier, engine, decoder) = (applier, engine, applier.decoders[input])
         let lookahead = Engine.lookahead
+        let now = applier.version.clockMode == .wall ? slice.wallTime : engine.clock ?? Limits.earliestTime
+        let lateBefore = now - Shard.lateOrderAge
         inputs[input].records.withUnsafeBufferPointer { records in
             while cursor.nextIndex < last {
                 let nextIndex = cursor.nextIndex
@@ -115,6 +119,12 @@ extension Shard {
                 switch disposition {
                 case .accepted, .unmatchedRefund, .duplicate:
                     cursor.counts[decoder.event.pointee.kind] &+= 1
+                    if decoder.event.pointee.occurredAt < lateBefore && disposition != .duplicate {
+                        switch decoder.event.pointee.kind {
+                        case .purchase, .order, .refund: cursor.lateOrders &+= 1
+                        default: break
+                        }
+                    }
                     // Sample only the input's last record in each slice. That costs almost nothing, and at low traffic
                     // it covers every record.
                     if cursor.nextIndex == cursor.end && !context.isBackfill && !context.isUndated {

@@ -8,10 +8,14 @@ import Model
 
 extension Shard {
     /// Returns the next slice, or nil if no record can be applied and no timer is due. A timer re-evaluates a customer
-    /// because time has passed. `endOffsets` has the latest sample for each input.
-    func cutSlice(wallTime: Int64, endOffsets: [EndOffsetSample?]) -> Slice? {
+    /// because time has passed. `endOffsets` has the latest sample for each input. During a wait for the first fit,
+    /// `history` has the number of records that each input may contribute.
+    func cutSlice(
+        wallTime: Int64, endOffsets: [EndOffsetSample?], history: (wait: FirstFitWait, counts: [Int])? = nil
+    ) -> Slice? {
         let caughtUpTimes = zip(inputs, endOffsets).map { $0.caughtUpAt($1, wallTime: wallTime) }
-        let taken = applicableCounts(wallTime: wallTime, caughtUpTimes: caughtUpTimes)
+        let available = history?.counts ?? inputs.map(\.bufferedCount)
+        let taken = applicableCounts(of: available, wallTime: wallTime, caughtUpTimes: caughtUpTimes)
         let ranges = zip(inputs, taken).map { $0.nextOffset..<$0.end(taking: $1, maxRecords: bounds.recordsPerSlice) }
         var caughtUpAt: Int64?
         let isAtEnd = inputs.indices.allSatisfy { inputs[$0].bufferedCount == taken[$0] && caughtUpTimes[$0] != nil }
@@ -21,9 +25,10 @@ extension Shard {
         if isAtEnd, let gapEnd = engine.gapEnd ?? engine.importCheckTime {
             slice.hasReadGap = caughtUpTimes.allSatisfy { $0 ?? .min >= gapEnd }
         }
+        history?.wait.limit(&slice)
         if slice.hasReadGap || taken.contains(where: { $0 > 0 }) { return slice }
         guard let clock = engine.clock else { return nil }
-        return engine.hasDue(at: max(clock, caughtUpAt ?? clock)) ? slice : nil
+        return engine.hasDue(at: max(clock, slice.caughtUpAt ?? clock)) ? slice : nil
     }
 
     /// True if an input's next offset has not moved past the transaction markers that were fetched after its last
@@ -44,19 +49,21 @@ extension Shard {
         return inputs.contains { input in input.records[input.head...].contains { ($0.timestamp ?? .min) > latest } }
     }
 
-    /// Returns how many records of each input can be applied now. The inputs are merged by timestamp, so a record has
-    /// to wait until every other input either has a buffered record or is known to be at its end.
-    private func applicableCounts(wallTime: Int64, caughtUpTimes: [Int64?]) -> [Int] {
+    /// Returns how many of each input's `available` records can be applied now. The inputs are merged by timestamp, so
+    /// a record has to wait until every other input either has a buffered record or is known to be at its end.
+    private func applicableCounts(of available: [Int], wallTime: Int64, caughtUpTimes: [Int64?]) -> [Int] {
         let hasDueTimers = engine.clock.map { engine.hasDue(at: $0) } ?? false
         let maxRecords = min(
             bounds.recordsPerSlice, hasDueTimers ? Limits.recordsPerSliceWhileDue : .max,
             1 + ShardBatch.maxRecalledBytes / ((ledger?.largestHistory ?? 0) + 8))
-        if inputs.count == 1 { return [inputs[0].count(maxRecords: maxRecords, maxBytes: bounds.recordBytesPerSlice)] }
+        if inputs.count == 1 {
+            return [inputs[0].count(maxRecords: min(maxRecords, available[0]), maxBytes: bounds.recordBytesPerSlice)]
+        }
         var nextIndex = inputs.map(\.head)
-        let ends = inputs.map(\.records.count)
+        let ends = zip(inputs, available).map { $0.head + $1 }
         var (recordsLeft, bytesLeft) = (maxRecords, bounds.recordBytesPerSlice)
         while recordsLeft > 0, bytesLeft > 0,
-            inputs.indices.allSatisfy({ nextIndex[$0] < ends[$0] || caughtUpTimes[$0] != nil }),
+            inputs.indices.allSatisfy({ nextIndex[$0] < inputs[$0].records.count || caughtUpTimes[$0] != nil }),
             let nextInput = nextInput(nextIndex, ends, wallTime)
         {
             bytesLeft -= inputs[nextInput].records[nextIndex[nextInput]].bytes

@@ -58,6 +58,11 @@ final class Shard {
     /// The number of customer attributes and order details, such as categories, that were dropped since the status was
     /// last published.
     var droppedPortraitValues: UInt64 = 0
+    /// The number of orders and refunds that were accepted over `lateOrderAge` after their date, since the status was
+    /// last published.
+    var lateOrders: UInt64 = 0
+    /// Ordinary updates of an order, such as its payment and its delivery, come sooner than this, in ms.
+    static let lateOrderAge = 14 * CivilTime.millisecondsPerDay
     /// How many of the engine's fired timers have already been added to the metrics. The engine calls its timers
     /// deadlines.
     var reportedDeadlines: UInt64 = 0

@@ -61,6 +61,8 @@ package struct WorkerStatus: Sendable, Equatable {
         package var isAwaitingImport = false
         /// The time at which the files end in ms, or nil unless the shop lives on files.
         package var ordersKnownUntil: Int64?
+        /// True while a new shard reads only its history.
+        package var awaitsFirstFit = false
     }
 
     package struct Snapshot: Sendable, Equatable {
@@ -86,6 +88,8 @@ package struct WorkerStatus: Sendable, Equatable {
         package var deadlines: UInt64 = 0
         /// The number of customer attributes and order details, such as categories, that could not be used or stored.
         package var droppedPortraitValues: UInt64 = 0
+        /// The number of orders and refunds that were accepted long after their date, and so changed the history.
+        package var lateOrders: UInt64 = 0
         /// The time from submitting a batch until its commit is confirmed.
         package var commits = DurationHistogram()
         /// The time from a batch's oldest Kafka timestamp until its events are confirmed as committed.
@@ -111,6 +115,7 @@ package struct WorkerStatus: Sendable, Equatable {
             snapshotFailures += other.snapshotFailures
             deadlines += other.deadlines
             droppedPortraitValues += other.droppedPortraitValues
+            lateOrders += other.lateOrders
             commits.add(other.commits)
             emissions.add(other.emissions)
             processing.add(other.processing)

@@ -22,7 +22,11 @@ struct WorkerReporter {
     /// customer state of one partition.
     private var recoveryStartedAt: Int64?
 
-    mutating func noteRecovery(at now: Int64) { recoveryStartedAt = now }
+    mutating func noteRecovery(at now: Int64, _ options: WorkerOptions) {
+        recoveryStartedAt = now
+        // The daemon must learn of a wait for the first fit together with the end of the recovery.
+        if options.firstFitPatience != nil { nextStatusAt = 0 }
+    }
 
     /// Publishes the status and reports any events that are due. It is called on every loop iteration, but only acts a
     /// few times a second.
@@ -66,7 +70,8 @@ struct WorkerReporter {
                 deadlines: active.shard.engine.pendingDeadlines, visitors: active.shard.engine.visitorCount,
                 droppedVisits: active.shard.engine.droppedVisits, isCatchingUp: active.shard.engine.isCatchingUp,
                 isAwaitingImport: active.shard.engine.isAwaitingImport,
-                ordersKnownUntil: active.shard.engine.ordersKnownUntil)
+                ordersKnownUntil: active.shard.engine.ordersKnownUntil,
+                awaitsFirstFit: active.firstFitWait(session.context) != nil)
         }
         var recovery: Int64?
         if let since = recoveryStartedAt, case .running = session.stage, !shards.contains(where: \.isReplaying) {
@@ -74,6 +79,7 @@ struct WorkerReporter {
         }
         var deadlines: UInt64 = 0
         var dropped: UInt64 = 0
+        var lateOrders: UInt64 = 0
         var newCounts: [String: TopicRecordCounts] = [:]
         var lateness = DurationHistogram(bounds: DurationHistogram.long)
         reportLimits(session)
@@ -84,6 +90,7 @@ struct WorkerReporter {
             deadlines += active.shard.engine.firedDeadlines - active.shard.reportedDeadlines
             active.shard.reportedDeadlines = active.shard.engine.firedDeadlines
             dropped += exchange(&active.shard.droppedPortraitValues, with: 0)
+            lateOrders += exchange(&active.shard.lateOrders, with: 0)
         }
         session.context.control.statusStore.update {
             $0.shards = shards
@@ -91,6 +98,7 @@ struct WorkerReporter {
             $0.totals.lateness.add(lateness)
             $0.totals.deadlines += deadlines
             $0.totals.droppedPortraitValues += dropped
+            $0.totals.lateOrders += lateOrders
             $0.recoveryMilliseconds = recovery ?? $0.recoveryMilliseconds
         }
         for (reason, count) in newCounts.total.reasons.enumerated() { unreportedRejections[reason] += count }

@@ -3,6 +3,7 @@
 // many customers to another segment, it is "held back": it is published but not activated.
 import Codec
 import Model
+import Reporting
 import Rules
 import Telemetry
 import Worker
@@ -13,9 +14,20 @@ struct FitStatus {
     /// The newest fit, if the rules cannot use it.
     var ignored: (key: String, reason: String)?
     var needsModel: Bool
+    /// True if the orders from which the fit in force learned have changed since.
+    var isOutdated = false
 
     /// Whether the rules need a fit or a churn model that is not available.
     var isMissing: Bool { inForce == nil || needsModel && inForce?.fit.model == nil }
+
+    var problems: [HealthProblem] {
+        guard isOutdated, let inForce, let heldBack else { return [] }
+        let text =
+            "the orders have changed since the fit \(inForce.fit.id), and its successor is held back because it would "
+            + "move too many customers"
+        let remedy = "see who would move with 'rfmd fit', and apply it with 'rfmd fit --restore \(heldBack.fit.id)'"
+        return [HealthProblem(.fitOutdated, text, remedy: remedy)]
+    }
 
     // MARK: Log messages
 
@@ -79,5 +91,6 @@ extension FitStatus {
         self.init(
             inForce: fits.inForce(for: configured), heldBack: fits.heldBack, ignored: fits.ignored(by: configured),
             needsModel: configured.rules.needsModel)
+        isOutdated = inForce.map(fits.isOutdated) ?? false
     }
 }

@@ -86,6 +86,7 @@ package final class HealthEndpoints: Sendable {
         metrics.otherProblems += service?.clock.problems ?? []
         metrics.otherProblems += service?.pollers.problems ?? []
         metrics.otherProblems += service?.copying.problems(trimDenial: service?.trimmer.denial) ?? []
+        metrics.otherProblems += metrics.fits?.problems ?? []
         metrics.copies = service?.copying.copier?.status
         if let service, terms.describesCluster {
             (metrics.groupShards, metrics.unserved) = (service.environment.partitions, service.shardWatch.finding)

@@ -24,7 +24,9 @@ final class ShardWatch: Sendable {
                 let own = Set(statuses.flatMap(\.shards).map(\.index))
                 let others = (0..<environment.partitions).filter { !own.contains($0) }
                 let watchesIntake = intake.map { Self.isWatching($0.status) && $0.status.intake?.isLocal != true }
-                guard statuses.allSatisfy(Self.isWatching), !others.isEmpty || watchesIntake == true else {
+                // During the wait for the first fit, every shard leaves its live records unread.
+                let awaitsFit = statuses.flatMap(\.shards).contains(where: \.awaitsFirstFit)
+                guard statuses.allSatisfy(Self.isWatching), !awaitsFit, !others.isEmpty || watchesIntake == true else {
                     watch = nil
                     return latest.withLock { $0 = UnservedShards.Finding() }
                 }

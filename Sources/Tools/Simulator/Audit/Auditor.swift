@@ -117,7 +117,7 @@ struct Auditor {
                         throw Violation("shard \(index): its journal does not begin with a genesis")
                     }
                     try checkClockReadings(record, writtenAt: entry.timestamp)
-                    try shardAudit?.apply(record, &expected)
+                    try shardAudit?.apply(record, writtenAt: entry.timestamp, &expected)
                     world.statistics.batches += 1
                 }
                 readTopics.formUnion(versions[record.version]?.mappings.map(\.topic) ?? [])

@@ -71,7 +71,7 @@ struct ShardAudit {
     }
 
     /// Replays one batch, and adds the output that it must have produced to `expected`.
-    mutating func apply(_ record: JournalRecord, _ expected: inout Expected) throws(Violation) {
+    mutating func apply(_ record: JournalRecord, writtenAt: Int64, _ expected: inout Expected) throws(Violation) {
         let location = "shard \(record.shard), batch \(record.batch)"
         if record.genesis != last.genesis || record.batch != last.batch + 1 || !record.follows(last.chain)
             || record.slices.isEmpty
@@ -82,6 +82,7 @@ struct ShardAudit {
         var position = 0
         for (number, slice) in record.slices.enumerated() {
             SliceContacts(shard: record.shard).begin(slice, engine, ledger: nil)
+            let previous = slice.installsVersion ? applier.version : nil
             if slice.installsVersion {
                 try install(slice, next: record.slices[(number + 1)...].first, record)
             } else if slice.version != version {
@@ -98,6 +99,8 @@ struct ShardAudit {
                 expected.handovers[record.shard, default: []].append(.init(key: handover.customer, value: value))
             }
             try checkEntryTimes(slice, location)
+            try OwnFitAudit(world: world).check(
+                engine, applier.version, after: previous, writtenAt: writtenAt, location)
             try collectEvents(record, &position, &expected)
             effects.append(contentsOf: engine.effects.bytes)
             engine.effects.removeAll()

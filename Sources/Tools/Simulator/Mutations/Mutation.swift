@@ -148,7 +148,12 @@ public enum Mutation: String, CaseIterable, Sendable {
     case damagedCopySealed
     /// A restore succeeds without having copied its snapshots to Kafka.
     case restoreNotCopied
+    /// A new shard does not wait for the first fit.
+    case firstFitNotAwaited
+    /// A reload publishes a new fit, and not the one in force with further values.
+    case reloadRefits
 
+    var needsOwnFits: Bool { self == .firstFitNotAwaited || self == .reloadRefits }
     var needsCopies: Bool { [.trimmedPastCopies, .damagedCopySealed, .restoreNotCopied].contains(self) }
 
     var needsUndo: Bool { self == .undoneImportRead || self == .strangersOverlooked }
@@ -176,7 +181,7 @@ public enum Mutation: String, CaseIterable, Sendable {
     }
 
     /// Whether runs with this mutation publish fits.
-    var needsFits: Bool { self == .newestFitOverlooked || self == .fitsNotWatched }
+    var needsFits: Bool { self == .newestFitOverlooked || self == .fitsNotWatched || needsOwnFits }
 
     /// Whether runs with this mutation have a follower.
     var needsFollower: Bool {

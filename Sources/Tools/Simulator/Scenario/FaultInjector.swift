@@ -384,6 +384,7 @@ final class FaultInjector {
         default:
             if rulesIndex + 1 < options.rules.count {
                 rulesIndex += 1
+                world.fitPublisher.extend(for: options.rules[rulesIndex], after: options.rules[rulesIndex - 1])
                 traceFault("rules \(options.rules[rulesIndex]) apply to every process that starts from now on")
                 guard let victim = alive.isEmpty ? nil : random.pick(alive) else { return }
                 victim.requestStop()

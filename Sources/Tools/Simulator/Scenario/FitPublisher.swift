@@ -19,6 +19,11 @@ final class FitPublisher {
     /// once per publication.
     private(set) var published: [(fit: Fit, at: Int64)] = []
 
+    /// In a run with `OwnFits`, the true time at which the attempt at the first fit ended.
+    private(set) var firstAttemptAt: Int64?
+    /// The rule set that the operator has deployed last.
+    private var rules: Int
+
     /// Returns true if this seed's rules need fits, which is the case for one seed in three. The random stream number
     /// was chosen so that regression seeds that found a bug without fits still run without them
     /// (Tests/SimulatorTests/SeedTests.swift).
@@ -28,13 +33,57 @@ final class FitPublisher {
         self.world = world
         random = SeededRandom(world.options.seed, 50)
         statistics = world.versions.flatMap { (try? $0.ruleset().statistics) ?? [] }
+        rules = world.options.rules[0]
         guard world.options.hasFits else { return }
+        if let ownFits = world.options.ownFits {
+            let delay = random.int64(0...world.options.chaosMilliseconds * 2 / 3)
+            world.scheduler.after(delay) { [unowned self] in endFirstAttempt(ownFits.outcome) }
+            return
+        }
         // In some runs a fit exists before the first worker starts, as it does after `rfmd recount` has deleted the
         // state.
         schedule(after: random.one(in: 4) ? 0 : random.int64(0...world.options.chaosMilliseconds / 2))
     }
 
     func stop() { isStopped = true }
+
+    private func endFirstAttempt(_ outcome: OwnFits.Outcome) {
+        if outcome == .silence { return }
+        if outcome == .fit {
+            var fit = makeFit(of: compiled(rules).rules.statistics)
+            fit.isSilent = true
+            putInForce(FitRecord(fit, publishedAt: world.scheduler.now))
+        }
+        world.trace.record(world.scheduler.now, "the attempt at the first fit has ended")
+        world.publish(world.published.fits.markerOfFirstAttempt)
+        firstAttemptAt = world.scheduler.now
+    }
+
+    /// Acts as a reload does in a run with `OwnFits`, before the rule set `next` replaces `current`.
+    func extend(for next: Int, after current: Int) {
+        guard world.options.ownFits != nil else { return }
+        rules = next
+        let newer = makeFit(of: statistics)
+        let (fits, now) = (world.published.fits, world.scheduler.now)
+        guard
+            var record = fits.extended(
+                for: compiled(next).rules, after: compiled(current), now: now, makeFit: { newer })
+        else { return }
+        if world.mutation == .reloadRefits { record.fit = newer }
+        putInForce(record)
+    }
+
+    private func compiled(_ number: Int) -> VersionCompatibility.CompiledVersion {
+        let version = world.versions[number]
+        do { return (version, try version.ruleset()) } catch { preconditionFailure("invalid rules: \(error)") }
+    }
+
+    private func putInForce(_ record: FitRecord) {
+        world.trace.record(world.scheduler.now, "the fit \(record.fit.id) is published and must take effect")
+        world.publish(VersionsRecord(record).encoded(group: World.group))
+        published.append((record.fit, world.scheduler.now))
+        world.statistics.fits += 1
+    }
 
     private func schedule(after milliseconds: Int64) {
         world.scheduler.after(milliseconds) { [unowned self] in
@@ -45,7 +94,7 @@ final class FitPublisher {
     }
 
     private func publishNext() {
-        var fit = makeFit()
+        var fit = makeFit(of: statistics)
         // The audit of a restore has a subscriber, which must receive every change.
         fit.isSilent = !world.options.hasRestores && world.options.seed % 2 == 0
         switch random.int(0...11) {
@@ -60,12 +109,10 @@ final class FitPublisher {
         case 4 where !published.isEmpty: fit = random.pick(published).fit
         default: break
         }
-        write(fit, "must take effect")
-        published.append((fit, world.scheduler.now))
-        world.statistics.fits += 1
+        putInForce(FitRecord(fit, publishedAt: world.scheduler.now))
     }
 
-    private func makeFit() -> Fit {
+    private func makeFit(of statistics: [Statistic]) -> Fit {
         fitCount += 1
         let factor = random.int64(1...6)
         var values: [String: Decimal?] = [:]

@@ -109,6 +109,8 @@ struct Options {
     /// True if the rules need fits, which are then published during the run. A fit is a set of parameters estimated
     /// from the order history. These rules also delay downgrades with a grace period and a margin.
     var hasFits = false
+    /// Nil unless rfmd makes the fits itself.
+    var ownFits: OwnFits?
     var hasEdits = false
     /// True if two of the rule sets declare portraits (customer attributes), tags and playbooks (automated campaigns).
     var hasPortraits = false

@@ -156,6 +156,17 @@ final class SimulatedProcess: @unchecked Sendable {
     }
 
     func reload(version number: Int) {
+        guard world.options.ownFits != nil else { return apply(version: number) }
+        // The daemon reads the extended fit before it gives its workers the rules that need it.
+        let watcher = startFitWatcher()
+        world.scheduler.start("\(name) reload", self) { [unowned self] in
+            while !watcher.hasCaughtUp && !isDead { clock.sleep(50) }
+            watcher.requestStop()
+            if !isDead { apply(version: number) }
+        }
+    }
+
+    private func apply(version number: Int) {
         version = number
         for worker in workers { worker.reload(world.versions[number], editing: world.editPublisher.rules(number)) }
         watchFitsIfNeeded()
@@ -164,13 +175,17 @@ final class SimulatedProcess: @unchecked Sendable {
     private func watchFitsIfNeeded() {
         let needsFit = world.options.hasFits && (try? world.versions[version].ruleset().needsFit) == true
         guard fitWatcher == nil, needsFit || world.options.hasEdits else { return }
+        fitWatcher = startFitWatcher()
+    }
+
+    private func startFitWatcher() -> FitWatcher {
         let watcher = FitWatcher(fits, group: World.group, topic: World.outputs.versions, clock: clock) {
             [unowned self] () throws(TransportFailure) in
             let reader = SimulatedReader(world, self)
             return world.mutation?.fitReader(reader, world) ?? reader
         }
-        fitWatcher = watcher
         world.scheduler.start("\(name) fit watcher", self) { watcher.run() }
+        return watcher
     }
 
     private func options(_ number: Int) -> WorkerOptions {
@@ -181,6 +196,7 @@ final class SimulatedProcess: @unchecked Sendable {
             version: world.versions[version], emitFrom: options.emitFrom, snapshotInterval: options.snapshotEvery,
             snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
+        if world.mutation != .firstFitNotAwaited { workerOptions.firstFitPatience = options.ownFits?.patience }
         workerOptions.editing = world.editPublisher.rules(version)
         if world.mutation == .holdoutByShardCount && world.statistics.restores > 0 {
             for index in workerOptions.version.playbooks.indices {

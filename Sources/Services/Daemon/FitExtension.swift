@@ -1,0 +1,38 @@
+// Runs `rfmd fit --extend` for a reload. The command runs in a child process, because it may need a copy of the state.
+import Codec
+import Config
+import Model
+import Processes
+import Settings
+import Synchronization
+import Threads
+
+final class FitExtension: Sendable {
+    /// The rules whose values it adds.
+    let rules: Digest
+    private let ending = Mutex<(hasSucceeded: Bool, output: String)?>(nil)
+
+    init(for next: Configuration) {
+        rules = next.version.digest
+        let settings = next.settings
+        SystemThread.detached("fit-extension") { [self] in
+            let result: (hasSucceeded: Bool, output: String)
+            do throws(TextFailure) {
+                // A child with limits ends with this process.
+                let child = try ChildProcess(
+                    ["fit", "--extend", "--config", settings.file], input: settings.files.encoded,
+                    limits: .init(memoryBytes: .max, seconds: NightlyJobs.patienceSeconds))
+                result = child.waitForExit(patience: NightlyJobs.patienceSeconds)
+            } catch { result = (false, error.text) }
+            ending.withLock { $0 = result }
+        }
+    }
+
+    var isRunning: Bool { ending.withLock { $0 == nil } }
+
+    /// The command's last line, if it has failed.
+    var failure: String? {
+        guard let (hasSucceeded, output) = ending.withLock({ $0 }), !hasSucceeded else { return nil }
+        return "the values that the new rules lack could not be computed: \(output.split(separator: "\n").last ?? "")"
+    }
+}
