@@ -122,7 +122,7 @@ test: packages-test
 	    python3 -B Tests/run.py $(DEVELOPMENT) --parts code oracle simulator serve
 else
 test: packages-test $(if $(filter Page%,$(ONLY)),browser) $(if $(filter PageManual,$(ONLY)),manual) \
-    $(if $(filter Upgraded%Shop,$(ONLY)),released)
+    $(if $(filter Upgraded%,$(ONLY)),released)
 	@export RFMD_TESTS="$(call targets,$(ONLY))"; $(call debug-build,--build-tests)
 	RFMD_BINARY=$(DEVELOPMENT)/rfmd python3 -B Tests/run.py $(DEVELOPMENT) --only $(ONLY)
 endif
@@ -160,24 +160,23 @@ endif
 build-tests: packages-test
 	@export RFMD_TESTS=all; $(call optimised-build,--build-tests)
 
-# Builds the release from which the part `upgrade` starts, once and without optimisation. Only its binary is kept.
-RELEASED := .build/released/rfmd-0.5.0
-RELEASED_COMMIT := b7efa732
+# Builds the releases from which the part `upgrade` starts, once and without optimisation. Only their binaries are kept.
+COMMIT_OF_0.5.0 := b7efa732
+COMMIT_OF_0.6.0 := d3f04dfe
 RELEASED_TREE := .build/released/tree
-released: packages
-	@git cat-file -e '$(RELEASED_COMMIT)^{commit}' 2>/dev/null || { \
-	    echo "the upgrade test needs release 0.5.0, but this checkout lacks its commit $(RELEASED_COMMIT):" \
-	        "use a full clone ('git fetch --unshallow'), or name the other parts in PART" >&2; exit 1; }
-	@test -x $(RELEASED) || $(MAKE) --no-print-directory $(RELEASED)
+released: .build/released/rfmd-0.5.0 .build/released/rfmd-0.6.0
 
-$(RELEASED):
+.build/released/rfmd-%: | packages
+	@git cat-file -e '$(COMMIT_OF_$*)^{commit}' 2>/dev/null || { \
+	    echo "the upgrade test needs release $*, but this checkout lacks its commit $(COMMIT_OF_$*):" \
+	        "use a full clone ('git fetch --unshallow'), or name the other parts in PART" >&2; exit 1; }
 	rm -rf $(RELEASED_TREE) && mkdir -p $(RELEASED_TREE)
-	set -o pipefail; git archive $(RELEASED_COMMIT) | tar -x -C $(RELEASED_TREE)
+	set -o pipefail; git archive $(COMMIT_OF_$*) | tar -x -C $(RELEASED_TREE)
 	cd $(RELEASED_TREE) && swift build --product rfmd --disable-index-store -Xswiftc -Onone -Xswiftc -Xfrontend -Xswiftc -gnone
 	mv $(RELEASED_TREE)/.build/debug/rfmd $@
 	rm -rf $(RELEASED_TREE)
 
-RELEASED_IF_NEEDED := $(if $(filter upgrade Upgraded%Shop,$(call parts,$(RELEASE_PARTS)) $(ONLY)),released)
+RELEASED_IF_NEEDED := $(if $(filter upgrade Upgraded%,$(call parts,$(RELEASE_PARTS)) $(ONLY)),released)
 
 test-all: $(if $(filter code,$(call parts,$(ALL_PARTS))),lint) $(RELEASED_IF_NEEDED) \
     $(if $(filter browser Page%,$(call parts,$(ALL_PARTS)) $(ONLY)),browser manual) build-tests
@@ -384,7 +383,7 @@ deb-test:
 
 # Builds the image with Podman, and runs the manual's commands on it. It needs root and KAFKA_HOME (docs/development/testing.md).
 image-test:
-	@$(call packages,podman runc slirp4netns debootstrap docker-compose python3-yaml iproute2 $(JAVA_PACKAGES))
+	@$(call packages,podman runc slirp4netns debootstrap docker-compose python3-yaml iproute2 openssl $(JAVA_PACKAGES))
 	/usr/bin/python3 -B Tests/Image/run.py $(if $(QUICK),--quick) $(ONLY)
 
 format:

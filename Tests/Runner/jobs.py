@@ -101,6 +101,8 @@ def shop_jobs() -> list[Job]:
         Job("BriefServedShop", "serve", Kind.SHOP, [*story, "--brief", "--serve"]),
         Job("UpgradedKafkaShop", "upgrade", Kind.SHOP, [*story, "--upgrade"], needs="KAFKA_HOME"),
         Job("UpgradedServedShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "--serve"]),
+        Job("UpgradedInstances", "upgrade", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/rolling_upgrade.py"],
+            needs="KAFKA_HOME"),
     ]
 
 
