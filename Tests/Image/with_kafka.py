@@ -1,4 +1,4 @@
-"""The Compose example and SCRAM, with a broker from KAFKA_HOME. The "host" network is the scenarios' own namespace."""
+"""The Compose example, SCRAM and OIDC, with a broker from KAFKA_HOME. The "host" network is the scenarios' own."""
 
 import contextlib
 import json
@@ -6,10 +6,12 @@ import os
 import pathlib
 import subprocess
 import tempfile
+import time
 from collections.abc import Iterator
 
 import yaml
 from images import IMAGE
+from issuer import AUDIENCE, TOKEN_SECONDS, Issuer
 from kafka_broker import KAFKA_TOOLS, start_broker
 from ledger import LADDER, Ledger
 from podman import podman
@@ -22,13 +24,13 @@ COMPOSE = ROOT / "container/compose.yaml"
 PORTS = {"broker": 9092, "broker-controller": 9093}
 PASSWORD, WRONG_PASSWORD = "hush-the-right-one", "hush-the-wrong-one"
 MECHANISMS = ["SCRAM-SHA-256", "SCRAM-SHA-512"]
-SCRAM_ADDRESS = "127.0.0.1:9094"
-SCRAM_SETTINGS = {
-    "listeners": f"PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,SASL_PLAINTEXT://{SCRAM_ADDRESS}",
-    "advertised.listeners": f"PLAINTEXT://127.0.0.1:9092,SASL_PLAINTEXT://{SCRAM_ADDRESS}",
+SASL_ADDRESS = "127.0.0.1:9094"
+SASL_LISTENER = {
+    "listeners": f"PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093,SASL_PLAINTEXT://{SASL_ADDRESS}",
+    "advertised.listeners": f"PLAINTEXT://127.0.0.1:9092,SASL_PLAINTEXT://{SASL_ADDRESS}",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-    "sasl.enabled.mechanisms": ",".join(MECHANISMS),
-} | {
+}
+SCRAM_SETTINGS = SASL_LISTENER | {"sasl.enabled.mechanisms": ",".join(MECHANISMS)} | {
     f"listener.name.sasl_plaintext.{mechanism.lower()}.sasl.jaas.config":
         "org.apache.kafka.common.security.scram.ScramLoginModule required;"
     for mechanism in MECHANISMS
@@ -36,11 +38,11 @@ SCRAM_SETTINGS = {
 
 
 @contextlib.contextmanager
-def broker_with(settings: dict[str, str]) -> Iterator[Service]:
+def broker_with(settings: dict[str, str], java_options: str = "") -> Iterator[Service]:
     with tempfile.TemporaryDirectory(prefix="rfmd-image-") as name:
         folder = pathlib.Path(name)
         (folder / "hosts").write_text(f"127.0.0.1 localhost kafka {os.uname().nodename}\n")
-        environment = os.environ | {"KAFKA_OPTS": f"-Djdk.net.hosts.file={folder}/hosts"}
+        environment = os.environ | {"KAFKA_OPTS": f"-Djdk.net.hosts.file={folder}/hosts {java_options}"}
         overrides = "\n".join(f"{key}={value}" for key, value in settings.items())
         broker = start_broker(folder, PORTS, environment, "broker", overrides)
         try:
@@ -95,14 +97,15 @@ def test_compose_services_count_orders() -> None:
         container.stop()
 
 
+def scram(mechanism: str) -> dict[str, object]:
+    return {"sasl.mechanism": mechanism, "sasl.username": "rfmd", "sasl.password": {"file": "/data/password"}}
+
+
 @contextlib.contextmanager
-def daemon_with(mechanism: str, password: str) -> Iterator[None]:
-    properties = {
-        "security.protocol": "sasl_plaintext", "sasl.mechanism": mechanism, "sasl.username": "rfmd",
-        "sasl.password": {"file": "/data/password"},
-    }
+def daemon_with(properties: dict[str, object], password: str) -> Iterator[None]:
+    properties = properties | {"security.protocol": "sasl_plaintext"}
     settings = {
-        "kafka": {"bootstrap": SCRAM_ADDRESS, "properties": properties}, "inputs": [{"topic": "shop.events"}],
+        "kafka": {"bootstrap": SASL_ADDRESS, "properties": properties}, "inputs": [{"topic": "shop.events"}],
         "money": {"currency": "EUR"}, "ladders": LADDER, "warnings": [], "outputs": {"topics": {"tier": "tiers"}},
         "http": {"listen": "127.0.0.1:9469"}, "snapshots": {"folder": "/data/snapshots"},
     }
@@ -129,10 +132,55 @@ def test_scram() -> None:
         tool(broker, "topics", "--create --topic shop.events")
         for mechanism in MECHANISMS:
             tool(broker, "configs", f"--alter --user rfmd --add-config {mechanism}=[password={PASSWORD}]")
-            with daemon_with(mechanism, PASSWORD):
+            with daemon_with(scram(mechanism), PASSWORD):
                 container.await_health()
                 sell(broker, ledger)
                 check_committed_moves(broker, ledger)
-        with daemon_with(MECHANISMS[0], WRONG_PASSWORD):
+        with daemon_with(scram(MECHANISMS[0]), WRONG_PASSWORD):
             container.await_log("uthentication failed")
             assert not container.is_healthy()
+
+
+def oidc_settings(issuer: Issuer) -> dict[str, str]:
+    """With connections.max.reauth.ms, the broker ends a connection whose token has expired."""
+    prefix, package = "listener.name.sasl_plaintext.oauthbearer", "org.apache.kafka.common.security.oauthbearer"
+    return SASL_LISTENER | {
+        "sasl.enabled.mechanisms": "OAUTHBEARER", "connections.max.reauth.ms": "3600000",
+        f"{prefix}.sasl.jaas.config": f"{package}.OAuthBearerLoginModule required;",
+        f"{prefix}.sasl.server.callback.handler.class": f"{package}.OAuthBearerValidatorCallbackHandler",
+        "sasl.oauthbearer.jwks.endpoint.url": f"{issuer.url}/keys", "sasl.oauthbearer.expected.issuer": issuer.url,
+        "sasl.oauthbearer.expected.audience": AUDIENCE, "sasl.oauthbearer.clock.skew.seconds": "0",
+    }
+
+
+def oidc(issuer: Issuer) -> dict[str, object]:
+    """Returns the manual's properties, with this issuer and the secret in a file."""
+    (block,) = (text for text in (ROOT / "docs/operate/secure.md").read_text().split("```") if "OAUTHBEARER" in text)
+    return yaml.safe_load(block.removeprefix("yaml"))["kafka"]["properties"] | {
+        "sasl.oauthbearer.token.endpoint.url": f"{issuer.url}/token",
+        "sasl.oauthbearer.client.secret": {"file": "/data/password"},
+    }
+
+
+def test_oidc() -> None:
+    ledger = Ledger()
+    with contextlib.ExitStack() as stack:
+        folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rfmd-image-")))
+        issuer = stack.enter_context(Issuer(folder, "rfmd", PASSWORD))
+        stack.callback(issuer.shutdown)
+        allowed = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={issuer.url}/keys"
+        broker = stack.enter_context(broker_with(oidc_settings(issuer), allowed))
+        tool(broker, "topics", "--create --topic shop.events")
+        with daemon_with(oidc(issuer), PASSWORD):
+            container.await_health()
+            sell(broker, ledger)
+            check_committed_moves(broker, ledger)
+            # Every client must have renewed its token twice by then.
+            time.sleep(2 * TOKEN_SECONDS)
+            sell(broker, ledger)
+            check_committed_moves(broker, ledger)
+            assert len(container.rfmd("query --json").splitlines()) == len(ledger.totals())
+        assert issuer.refusals == 0
+        with daemon_with(oidc(issuer), WRONG_PASSWORD):
+            container.await_log("401")
+            assert issuer.refusals > 0 and not container.is_healthy()
