@@ -131,3 +131,10 @@ def dead_letters(site: Installation, ledger: Ledger) -> Iterator[str]:
 
 
 ALL = [purchases, strangers, consents, follow_ups, calls, tiers, revenue, winners_and_losers, dead_letters]
+
+
+def json_logs(site: Installation, _: Ledger) -> Iterator[str]:
+    """Each service logs objects. What it prints for a person, such as a link, has no code."""
+    for name in site.processes("daemon", "cockpit", "sender", "receiver"):
+        lines = site.services[name].log.splitlines() if name in site.services else []
+        yield from (f"the {name} logged {line}" for line in lines if " code=" in line and not line.startswith("{"))

@@ -209,6 +209,9 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         site.partitions = 2
     if options.upgrade:
         upgrade.install_old_release(site, audit)
+    else:
+        site.overrides["log"] = {"format": "json"}
+        audit.checks.append(state_checks.json_logs)
     site.open()
     go_live(site, shop, audit, size, options.brief)
     edit_checks.allow_edits(site)

@@ -2,6 +2,7 @@
 
 import collections
 import json
+import math
 from collections.abc import Callable, Iterator
 
 import delivery_checks
@@ -14,6 +15,7 @@ from woo_ledger import WooLedger
 SOURCE, TILL = "webhooks.woocommerce", "shop.till"
 PULLED = [SOURCE, TILL]
 OPERATOR = "operator@shop.example"
+TOP_TENTH = "spend_total > percentile(spend_total, 90)"
 
 
 def win_backs(site: WooInstallation, ledger: WooLedger) -> Iterator[str]:
@@ -74,3 +76,27 @@ def erased_from_now(site: WooInstallation) -> Check:
 
 
 TOTALS = [state_checks.purchases, state_checks.strangers, state_checks.consents, profile_checks.table]
+
+
+def top_tenth(site: WooInstallation, ledger: WooLedger) -> Iterator[str]:
+    """The tag with TOP_TENTH has the buyers who have spent more than nine tenths of the last year's buyers."""
+    spend = {person.id: sum(sale.kept for sale in person.sales()) for person in ledger.buyers()}
+    recent = sorted(spend[each.id] for each in ledger.buyers() if any(sale.days_ago < 365 for sale in each.sales()))
+    threshold = recent[math.ceil(len(recent) * 9 / 10) - 1]
+    tagged = {name for name, row in state_checks.customers(site).items() if "big" in row.get("tags", [])}
+    for name in tagged ^ {name for name in spend if spend[name] > threshold}:
+        yield f"{name} has spent {spend.get(name)} of {threshold}, and has the tag: {name in tagged}"
+
+
+def tiers_from_now(site: WooInstallation) -> Check:
+    """Returns a check that nobody's tier has changed, and that no downgrade has begun."""
+
+    def announced() -> set[bytes]:
+        return {record.value() for record in site.topics.read(["rfm.tier-changes", "rfm.pending-downgrades"])}
+
+    before = announced()
+
+    def same_tiers(*_: object) -> Iterator[str]:
+        yield from (f"the reload caused {event}" for event in announced() - before if b'"kind":"version"' in event)
+
+    return same_tiers

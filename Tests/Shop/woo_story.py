@@ -19,7 +19,19 @@ from databases import Postgres, running
 from ledger import DAY, HOUR
 from upload import take_back, upload
 from woo_api import ShopAPI
-from woo_checks import OPERATOR, SOURCE, TILL, TOTALS, erased_from_now, failing_pull, problem, win_backs
+from woo_checks import (
+    OPERATOR,
+    SOURCE,
+    TILL,
+    TOP_TENTH,
+    TOTALS,
+    erased_from_now,
+    failing_pull,
+    problem,
+    tiers_from_now,
+    top_tenth,
+    win_backs,
+)
 from woo_installation import POLL_SECONDS, WooInstallation
 from woo_ledger import HOLDOUT, PLAYBOOK, SILENT_DAYS, Buyer, Sale, at
 from woo_shop import ShuffledWebhooks, WooShop
@@ -228,6 +240,15 @@ class Story:
         self.shop.close_dispute(*self.disputed[0], "won")
         self.deliver()
         self.audit.only(*TOTALS, problem(None))
+
+    def add_percentile(self) -> None:
+        """The day's sales have shifted the shop's percentiles, so a whole new fit would change tiers."""
+        site = self.site
+        site.report.begin("08:00 A new tag needs a percentile that the fit lacks")
+        same_tiers = tiers_from_now(site)
+        site.config.write_text(site.config.read_text() + f'tags: [{{ name: big, when: "{TOP_TENTH}" }}]\n')
+        site.run("rfmd reload --config rfmd.yaml")
+        self.audit.only(top_tenth, same_tiers)
 
     def lose_woocommerce(self) -> None:
         shop, site = self.shop, self.site
@@ -455,6 +476,7 @@ def tell(site: WooInstallation, options: argparse.Namespace) -> None:
     story.trade_early()
     story.slip_up()
     story.trade_later()
+    story.add_percentile()
     story.lose_woocommerce()
     story.restore()
     story.repair()
