@@ -156,7 +156,7 @@ import Threads
                 return
             }
             #expect(thisEngineHasCommitted ? loss == .shard : text.contains("--rebuild"), "\(text)")
-            #expect(text.contains("Start that build of rfmd again") != thisEngineHasCommitted, "\(text)")
+            #expect(text.contains("start it again and stop it") != thisEngineHasCommitted, "\(text)")
         }
         recovery = RecoveryTests.recovery(
             current, storage, log, RecordingObserver(), history, cache, allowsRebuild: true)

@@ -96,7 +96,8 @@ package final class Worker: Sendable {
         "stop every rfmd instance in the group, run 'rfmd recount' (which deletes all state) and start rfmd again"
     /// Tells the operator how to continue if only another build of rfmd can recover a shard.
     static let otherBuildInstructions =
-        "Start that build of rfmd again and stop it gracefully, so that it writes a snapshot. Or discard the shard's state: "
+        "If that build is a later release, install it here too. If it is an earlier one, start it again and stop it "
+        + "gracefully, so that it writes a snapshot. Only if neither is possible, discard the shard's state: "
         + "'rfmd run --rebuild' rebuilds it from the records that the inputs still contain"
 
     package init(_ options: WorkerOptions, _ ports: WorkerPorts) {

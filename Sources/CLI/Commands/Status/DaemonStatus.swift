@@ -220,7 +220,8 @@ struct DaemonStatus {
     }
 
     private var fitRows: [[String]] {
-        var text = "none, although the rules need one: 'rfmd fit --apply' creates one or explains why it cannot"
+        var text =
+            "none, although the rules need one: rfmd makes it once there is enough data, and 'rfmd fit' says what is missing"
         if let id = scraped.all("fit_info").first?.label, let published = scraped["fit_published_timestamp_seconds"] {
             text =
                 "\(id), published \(DaemonStatus.formatDuration(nowSeconds - published)) ago"

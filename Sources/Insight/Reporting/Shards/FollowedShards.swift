@@ -195,7 +195,6 @@ extension FollowedShards {
         return "following \(shards.count { $0.problem == nil }) of \(shards.count.counted("shard")), \(progressLine)"
     }
 
-    /// How far loading has come, for a person who waits for it.
     /// Says how far a command has come with its own copy of the state. That copy's lag is not the daemon's.
     package var loadingLine: String {
         let customers = status.flatMap(\.shards).reduce(0) { $0 + $1.customers }

@@ -224,6 +224,11 @@ package struct ConfigurationDraft {
         } else if !hasRecords && !inputs[0].isNative {
             findings.append("Opt-outs are recorded only once you declare a consent (docs/rules/portraits.md).")
         }
+        if hasRecords {
+            findings.append(
+                "The records from before the first start emit no events, so subscribers hear of no warning that is "
+                    + "already open then. They can load all customers first (docs/events/subscribe.md).")
+        }
         if webhookSetup != nil && !receivesOptOuts {
             findings.append(
                 "This format reports no opt-outs, so import them with 'rfmd import --opt-outs FILE', or add a source "
