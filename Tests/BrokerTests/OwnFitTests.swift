@@ -33,10 +33,10 @@ extension BrokerTests {
         }
 
         /// The customer `c7` has spent 7, so the top fifth begins at `c81`.
-        private func sendHistory() throws {
-            let yesterday = wallClockMilliseconds() - 86_400_000
+        private func sendHistory(daysAgo: Int64 = 1) throws {
+            let time = wallClockMilliseconds() - daysAgo * 86_400_000
             try fixture.producer().send(
-                (1...100).map { Self.order("c\($0)", $0, at: yesterday) }, to: fixture.inputs[0])
+                (1...100).map { Self.order("c\($0)", $0, at: time) }, to: fixture.inputs[0])
         }
 
         /// Returns each tier change as "CUSTOMER FROM TO CAUSE".
@@ -118,6 +118,26 @@ extension BrokerTests {
             try awaitTierChanges(["new - rest event"], daemon)
             try daemon.stop()
             #expect(!daemon.log.contains("job=fit"), "\(daemon.log)")
+        }
+
+        @Test func theReplayAfterAKillIsNoNewHistory() throws {
+            try sendHistory(daysAgo: 200)
+            let first = try DaemonProcess(yaml())
+            try first.awaitLog("code=fit_in_force")
+            try first.kill9()
+            let second = try DaemonProcess(yaml()).awaitReady()
+            // A changed history would cause a refit after five quiet seconds.
+            sleep(12)
+            try second.stop()
+            #expect(!second.log.contains("job=fit"), "\(second.log)")
+        }
+
+        @Test func aHistoryThatComesAfterTheStartIsFittedAtOnce() throws {
+            let daemon = try DaemonProcess(yaml()).awaitReady()
+            try sendHistory(daysAgo: 200)
+            try daemon.awaitLog("code=fit_in_force")
+            try daemon.stop()
+            #expect(try tierChanges() == [])
         }
 
         /// Thirty small buyers lower the 80th percentile to 74, so a new fit would promote six customers under the old

@@ -38,8 +38,10 @@ package struct VersionsTopic {
     }
 
     /// Makes a new fit due, because the orders from which the present one has learned are about to be replaced.
+    /// Without a fit, new shards wait for the first one again.
     package func outdateFits() throws(TextFailure) {
-        if let marker = try read().fits.markerOfOutdatedFits { try write([marker]) }
+        let fits = try read().fits
+        try write([fits.markerOfOutdatedFits ?? fits.marker(hasAttemptedFirst: false)])
     }
 
     /// Reverts some of the log's edits and pauses.

@@ -19,10 +19,9 @@ final class FitScheduler {
     /// Why a fit cannot wait for the night.
     private enum Cause: Equatable {
         case firstStart
-        /// The newest fit, which was published at this time, is outdated.
-        case outdatedFit(publishedAt: Int64)
-        /// A pull has brought a history to a shop that has no fit.
-        case firstHistory(orders: UInt64)
+        case outdatedFit(FitRecord)
+        /// A history has come to a shop that has no fit.
+        case firstHistory
     }
 
     private let service: Service
@@ -30,18 +29,11 @@ final class FitScheduler {
     private let isPeriodic: Bool
     private let thread = FeedThread()
     private let outcomes = Outcomes()
-    /// The newest fit, and the number of late orders that the shards had applied when it was published or marked.
-    private var baseline: (publishedAt: Int64?, lateOrders: UInt64) = (nil, 0)
-    /// The number of late orders when they last came quickly, and that time in monotonic ms.
-    private var burst: (lateOrders: UInt64, at: Int64) = (0, .min)
-    private var localCause: Cause?
+    private var history = HistoryWatch()
+    private var hasGotHistory = false
 
     /// The last attempt that has ended, and when it may be repeated, in monotonic ms.
     private final class Outcomes: Sendable { let last = Mutex<(cause: Cause, retryAt: Int64)?>(nil) }
-
-    /// A history counts as complete once late orders have stopped coming for this long, in ms.
-    private static let quietMilliseconds: Int64 = 5_000
-    private static let minLateOrders = UInt64(Statistic.minCustomers)
 
     init(_ service: Service, _ jobs: NightlyJobs, isPeriodic: Bool) {
         (self.service, self.jobs, self.isPeriodic) = (service, jobs, isPeriodic)
@@ -56,17 +48,18 @@ final class FitScheduler {
         else { return }
         let workers = service.workers.map(\.status)
         let shards = workers.flatMap(\.shards)
-        let lateOrders = StatusLine.sum(workers).1.lateOrders
-        if hasHistoryChanged(lateOrders, shards, fits) {
+        let sample = HistoryWatch.Sample(
+            lateOrders: StatusLine.sum(workers).1.lateOrders, customers: shards.map(\.customers).reduce(0, +),
+            share: Double(shards.count) / Double(service.environment.partitions), time: TrustedClock.monotonic())
+        if history.hasChanged(sample, newest: fits.records.first.flatMap { fits.isOutdated($0) ? nil : $0 }) {
+            // The last attempt may have found too little data.
+            outcomes.last.withLock { $0 = nil }
+            hasGotHistory = true
             if let marker = fits.markerOfOutdatedFits { return publish(marker) }
-            if !configuration.settings.pulls.isEmpty { localCause = .firstHistory(orders: lateOrders) }
         }
         guard let first = shards.first(where: { $0.index == 0 }) else { return }
-        let outdated = fits.records.first.flatMap {
-            fits.isOutdated($0) ? Cause.outdatedFit(publishedAt: $0.publishedAt) : nil
-        }
-        let cause = first.awaitsFirstFit ? .firstStart : outdated ?? (fits.records.isEmpty ? localCause : nil)
-        let isQuiet = isQuiet(lateOrders) && !shards.contains { $0.isCatchingUp || $0.isAwaitingImport }
+        let cause = first.awaitsFirstFit ? .firstStart : causeOfRefit(fits)
+        let isQuiet = history.isQuiet && !shards.contains { $0.isCatchingUp || $0.isAwaitingImport }
         if let cause, isDue(cause), !service.clock.isHeld {
             if cause == .firstStart || isQuiet { fit(for: cause, fits) }
         } else if isPeriodic && isQuiet {
@@ -78,21 +71,9 @@ final class FitScheduler {
 
     func stop() { thread.requestStop() }
 
-    /// Returns true once the shards have applied as many late orders as half of their customers, since the newest fit.
-    private func hasHistoryChanged(_ lateOrders: UInt64, _ shards: [WorkerStatus.Shard], _ fits: PublishedFits) -> Bool
-    {
-        let publishedAt = fits.records.first?.publishedAt
-        if baseline.publishedAt != publishedAt { baseline = (publishedAt, lateOrders) }
-        let customers = UInt64(shards.map(\.customers).reduce(0, +))
-        if lateOrders - baseline.lateOrders < max(Self.minLateOrders, customers / 2) { return false }
-        baseline.lateOrders = lateOrders
-        return true
-    }
-
-    private func isQuiet(_ lateOrders: UInt64) -> Bool {
-        let now = TrustedClock.monotonic()
-        if lateOrders - burst.lateOrders >= Self.minLateOrders { burst = (lateOrders, now) }
-        return now - Self.quietMilliseconds >= burst.at
+    private func causeOfRefit(_ fits: PublishedFits) -> Cause? {
+        guard let newest = fits.records.first else { return hasGotHistory ? .firstHistory : nil }
+        return fits.isOutdated(newest) ? .outdatedFit(newest) : nil
     }
 
     private func isDue(_ cause: Cause) -> Bool {
@@ -105,6 +86,7 @@ final class FitScheduler {
     }
 
     private func fit(for cause: Cause, _ fits: PublishedFits) {
+        if case .outdatedFit = cause { history.noteRefit() }
         thread.start("fit-scheduler") { [service, jobs, thread, outcomes] in
             // Each check waits for a while by itself, unless a pull is still fetching or the brokers are away.
             while thread.shouldRun, (try? BacklogCheck.problem(service.configuration) == nil) != true {
@@ -112,7 +94,7 @@ final class FitScheduler {
             }
             guard thread.shouldRun, let hasSucceeded = jobs.fitNow(service.configuration.settings) else { return }
             // A shard reads the topic in order, so it finds any fit of the job before this marker.
-            if cause == .firstStart { thread.publish(fits.markerOfFirstAttempt, service) }
+            if cause == .firstStart { thread.publish(fits.marker(hasAttemptedFirst: true), service) }
             let retryAt = hasSucceeded ? .max : TrustedClock.monotonic() + NightlyJobs.retryMilliseconds
             outcomes.last.withLock { $0 = (cause, retryAt) }
         }
@@ -131,7 +113,8 @@ final class FitScheduler {
         let reader = try client.reader("history-check")
         defer { reader.close() }
         guard try reader.highWatermarks(of: partitions).values.allSatisfy({ $0 == 0 }) else { return }
-        try client.write([PublishedFits(group: client.group).markerOfFirstAttempt], to: configuration.outputs.versions)
+        let marker = PublishedFits(group: client.group).marker(hasAttemptedFirst: true)
+        try client.write([marker], to: configuration.outputs.versions)
     }
 }
 

@@ -84,7 +84,9 @@ final class Reload {
             if watcher.hasCaughtUp { return checkFit(attempt.next, isExtended: isExtended) }
             if isOverdue { reject(["no broker is responding: cannot read the fit that the new rules need"]) }
         case .extendingFit(let job):
-            if !job.isRunning { return readFits(attempt.next, isExtended: true) }
+            // Rules that had no fit can begin without one, and take it when it comes.
+            let needsResult = target?.service.fitStatus?.inForce != nil
+            if !job.isRunning || isOverdue && !needsResult { return readFits(attempt.next, isExtended: true) }
             if isOverdue { reject(["rfmd is still computing the values that the new rules lack: reload again soon"]) }
         case .preparingTopics(let admin, let lookup):
             admin.poll()

@@ -61,8 +61,10 @@ extension ActiveShard {
 
     /// Returns the wait for the first fit while it lasts.
     func firstFitWait(_ session: SessionContext) -> FirstFitWait? {
-        guard let patience = session.options.firstFitPatience, let wait = possibleWait(session),
-            session.versions.published?.fits.isFirstAwaited(by: session.configuredVersion.rules) == true
+        guard let patience = session.options.firstFitPatience, let wait = possibleWait(session) else { return nil }
+        // A silent fit that has arrived may still have to wait for the history's timers.
+        let (version, rules) = (session.configuredVersion.version, session.configuredVersion.rules)
+        guard version.fit?.isSilent == true || session.versions.published?.fits.isFirstAwaited(by: rules) == true
         else { return nil }
         return awaitsFitSince.map { session.ports.clock.elapsed() - $0 >= patience } == true ? nil : wait
     }

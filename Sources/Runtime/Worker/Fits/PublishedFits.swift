@@ -34,7 +34,7 @@ package struct PublishedFits: Sendable, Equatable {
 
     mutating func note(_ marker: VersionsRecord.FitMarker, _ value: [UInt8]?) {
         switch marker {
-        case .attempted: hasAttemptedFirst = value != nil
+        case .attempted: hasAttemptedFirst = value.map { !$0.elementsEqual("0".utf8) } ?? false
         case .outdated:
             outdatedTimes = String(decoding: value ?? [], as: UTF8.self).split(separator: " ").compactMap { Int64($0) }
         }
@@ -62,8 +62,8 @@ package struct PublishedFits: Sendable, Equatable {
     /// Returns true if these rules need a fit, and a new installation may still get its first one in time.
     package func isFirstAwaited(by rules: Ruleset) -> Bool { rules.needsFit && records.isEmpty && !hasAttemptedFirst }
 
-    package var markerOfFirstAttempt: VersionsRecord.Encoded {
-        VersionsRecord(.fitMarker(.attempted), text: "1").encoded(group: group)
+    package func marker(hasAttemptedFirst: Bool) -> VersionsRecord.Encoded {
+        VersionsRecord(.fitMarker(.attempted), text: hasAttemptedFirst ? "1" : "0").encoded(group: group)
     }
 
     /// Returns true if the orders from which the fit learned have changed since, as by an import or its undo.

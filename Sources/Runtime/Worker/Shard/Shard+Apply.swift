@@ -4,6 +4,7 @@ import CMemory
 import Codec
 import Engine
 import Model
+import Rules
 
 extension Shard {
     /// Applies a slice and adds it to the pending batch. The slice comes from `cutSlice` or from the journal. Rejected
@@ -42,7 +43,7 @@ extension Shard {
             counts.add(cursors[index].counts.records)
             // The journal counts fillers, but the metrics do not, because no producer sent them.
             cursors[index].counts.records.accepted -= cursors[index].fillers
-            lateOrders += cursors[index].lateOrders
+            if !isReplaying { lateOrders += cursors[index].lateOrders }
             if cursors[index].fillers > 0 { pending.hasFiller = true }
             self.counts[inputs[index].partition.topic, default: TopicRecordCounts()].add(cursors[index].counts)
             if starts[index] < ends[index] {
@@ -94,7 +95,7 @@ extension Shard {
         let (applier, engine, decoder) = (applier, engine, applier.decoders[input])
         let lookahead = Engine.lookahead
         let now = applier.version.clockMode == .wall ? slice.wallTime : engine.clock ?? Limits.earliestTime
-        let lateBefore = now - Shard.lateOrderAge
+        let lateBefore = now - Shard.lateOrderAge(historyDays: applier.version.fit?.historyDays ?? 0)
         inputs[input].records.withUnsafeBufferPointer { records in
             while cursor.nextIndex < last {
                 let nextIndex = cursor.nextIndex

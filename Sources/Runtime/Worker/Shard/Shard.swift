@@ -61,8 +61,11 @@ final class Shard {
     /// The number of orders and refunds that were accepted over `lateOrderAge` after their date, since the status was
     /// last published.
     var lateOrders: UInt64 = 0
-    /// Ordinary updates of an order, such as its payment and its delivery, come sooner than this, in ms.
-    static let lateOrderAge = 14 * CivilTime.millisecondsPerDay
+    /// Ordinary updates of an order, such as an invoice's payment or a return, come within 90 days. In a shop with a
+    /// short history, changes to the older half count too. The result is in ms.
+    static func lateOrderAge(historyDays: Int64) -> Int64 {
+        min(90, max(14, historyDays / 2)) * CivilTime.millisecondsPerDay
+    }
     /// How many of the engine's fired timers have already been added to the metrics. The engine calls its timers
     /// deadlines.
     var reportedDeadlines: UInt64 = 0

@@ -55,7 +55,7 @@ final class FitPublisher {
             putInForce(FitRecord(fit, publishedAt: world.scheduler.now))
         }
         world.trace.record(world.scheduler.now, "the attempt at the first fit has ended")
-        world.publish(world.published.fits.markerOfFirstAttempt)
+        world.publish(world.published.fits.marker(hasAttemptedFirst: true))
         firstAttemptAt = world.scheduler.now
     }
 
