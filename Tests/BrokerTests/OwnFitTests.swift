@@ -155,6 +155,11 @@ extension BrokerTests {
             let preview = try Command.run(
                 Repository.binary(), ["whatif", draft, "--json", "--config", daemon.configuration])
             #expect(try jsonObject(preview.outputText)["events"] as? Int == 7, "\(preview.errorText)")
+            let graceful = yaml(percent: 90).replacing("- name: tier\n", with: "- name: tier\n    grace: 30d\n")
+            let text = try Command.run(
+                Repository.binary(),
+                ["whatif", fixture.folder.write(graceful, to: "grace.yaml"), "--config", daemon.configuration])
+            #expect(text.outputText.contains("top -> rest waits for its grace period"), "\(text.errorText)")
             #expect(try daemon.reload(yaml(percent: 90)) == nil)
             try awaitTierChanges(arrivals + (81...87).map { "c\($0) top rest version" }, daemon)
             try daemon.stop()

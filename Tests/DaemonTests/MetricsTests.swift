@@ -189,6 +189,7 @@ import Testing
         #expect(text.contains(#/fit [0-9a-f]{12}, published .* ago; it has no model/#), "\(text)")
         #expect(text.contains("it would move 34 % of customers"), "\(text)")
         #expect(status("rfmd_fit_missing 1\n").contains("none, although the rules need one"))
+        #expect(status("rfmd_fit_missing 1\nrfmd_fit_awaited 1\n").contains("live records wait for it"))
         #expect(!status("rfmd_shards 1\n").contains("fit"))
     }
 

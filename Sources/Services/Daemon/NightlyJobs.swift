@@ -122,7 +122,7 @@ package final class NightlyJobs: Sendable {
         }
         if hasSucceeded {
             let result = String(output.split(separator: "\n").last ?? "")
-            logger.notice(.jobDone, "a nightly job is done", [("job", job.rawValue), ("result", result)])
+            logger.notice(.jobDone, "a job is done", [("job", job.rawValue), ("result", result)])
         } else if !isStopping {
             report(failureOf: job, output, settings)
         }
@@ -134,7 +134,7 @@ package final class NightlyJobs: Sendable {
         let note = BackupFolder(settings).failure
         if job == .backup && note.text == nil { note.write("the log has the reason under job_failed") }
         let fields = [("job", job.rawValue), ("reason", reason)]
-        logger.log(.error, .jobFailed, "a nightly job failed: trying again in an hour", fields, id: job.rawValue)
+        logger.log(.error, .jobFailed, "a job failed: trying again in an hour", fields, id: job.rawValue)
     }
 
     /// Both commands may be interrupted at any point.

@@ -215,9 +215,11 @@ package final class Service: Sendable {
     }
 
     var fitStatus: FitStatus? {
-        fits.current.flatMap { published in
+        var status = fits.current.flatMap { published in
             FitStatus(published.fits, configured.withLock { $0 }.edited(by: published).compiled)
         }
+        status?.isAwaited = awaitsFirstFit
+        return status
     }
 
     /// The file that was loaded last.

@@ -222,6 +222,7 @@ struct DaemonStatus {
     private var fitRows: [[String]] {
         var text =
             "none, although the rules need one: rfmd makes it once there is enough data, and 'rfmd fit' says what is missing"
+        if scraped["fit_awaited"] == 1 { text = "the first is being made, and live records wait for it" }
         if let id = scraped.all("fit_info").first?.label, let published = scraped["fit_published_timestamp_seconds"] {
             text =
                 "\(id), published \(DaemonStatus.formatDuration(nowSeconds - published)) ago"

@@ -188,8 +188,8 @@ struct ValidateCommand {
             rules.needsModel ? "the churn model" : nil, rules.statistics.isEmpty ? nil : "population statistics",
         ]
         let text =
-            "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). Until there "
-            + "is one, comparisons with fitted values are false. Create it with 'rfmd fit --apply' (docs/reference/presets.md)."
+            "These rules need a fit, because they use \(needs.compactMap { $0 }.joined(separator: " and ")). rfmd makes "
+            + "it by itself, at the first start and for a reload (docs/rules/model.md)."
         return "\n\(TextTable.wrapped(text, indent: 0))\n"
     }
 

@@ -86,7 +86,7 @@ struct PreviewFit {
         }
         let source =
             isPreviewOnly
-            ? "this preview uses a new, unpublished fit, because the daemon has none that covers these rules"
+            ? "this preview computes the values that the daemon's fit lacks for these rules, as 'rfmd reload' will"
             : "this preview uses the fit in force, \(fit.id)"
         return source + (fit.missingModelReason.map { "; the fit has no model, because \($0)" } ?? "")
     }

@@ -249,6 +249,12 @@ package struct WhatIfSearch {
             let ladder = query.rules.ladders[move.ladder].source.name
             return "\(ladder)\t\(move.before ?? "none") -> \(move.after)\t\(count)\n"
         }
+        for (move, _) in sortedMoves {
+            guard let time = total.effectiveAt[move] else { continue }
+            lines.append(
+                "\(move.before ?? "none") -> \(move.after) waits for its grace period until \(CivilTime.text(time).prefix(10)), "
+                    + "so its event is a pending downgrade\n")
+        }
         if let cleared = total.cleared {
             lines.append("visitors.clear would remove \(cleared.counted("customer")) with nothing but clicks\n")
         }

@@ -16,6 +16,8 @@ struct FitStatus {
     var needsModel: Bool
     /// True if the orders from which the fit in force learned have changed since.
     var isOutdated = false
+    /// True while a new shard's live records wait for the first fit.
+    var isAwaited = false
 
     /// Whether the rules need a fit or a churn model that is not available.
     var isMissing: Bool { inForce == nil || needsModel && inForce?.fit.model == nil }
@@ -53,7 +55,7 @@ struct FitStatus {
                     ("reason", reason ?? "no fit for these rules has been published"),
                     (
                         "remedy",
-                        "the nightly refit creates a fit once there is enough data; run 'rfmd fit --apply' to try now, or 'rfmd import --send --fit' to fit the model to an export"
+                        "rfmd makes a fit once there is enough data; 'rfmd import --send --fit' adds older orders from an export"
                     ),
                 ])
         }
@@ -69,6 +71,7 @@ struct FitStatus {
     func add(to metrics: inout MetricsText) {
         metrics.add(
             "rfmd_fit_missing", .gauge, "1 if the rules need a fit or a model, and there is none.", isMissing ? 1 : 0)
+        metrics.add("rfmd_fit_awaited", .gauge, "1 while live records wait for the first fit.", isAwaited ? 1 : 0)
         if let inForce {
             metrics.add("rfmd_fit_info", .gauge, "The id of the active fit.", [([("id", inForce.fit.id)], 1)])
             metrics.add(
