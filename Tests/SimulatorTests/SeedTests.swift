@@ -56,6 +56,12 @@ import Testing
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// The last timers of this run need two slices.
+    @Test func anUninterruptedRunFiresEveryDueTimer() {
+        let outcome = Simulation.run(1_130_002_683)
+        #expect(outcome.passed, "\(outcome.violations)")
+    }
+
     @Test func aRequestThatExpiresDuringARestoreIsReported() {
         let outcome = Simulation.run(991_003_136)
         #expect(outcome.passed, "\(outcome.violations)")

@@ -322,7 +322,8 @@ struct ShardAudit {
             context.isBackfill = entry.headers.contains { $0.name == "rfm-backfill" }
             _ = applier.apply(entry.value, context)
         }
-        engine.finishSlice(advancingTo: nil)
+        // One slice fires only a limited number of timers.
+        repeat { engine.finishSlice(advancingTo: nil) } while !engine.isSettled
         guard
             (try? ShardAudit.forEachEvent(
                 engine, EventEncoder(source: World.source, rules: rules, version: last.version), [], &position,
