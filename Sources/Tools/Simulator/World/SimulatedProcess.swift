@@ -54,6 +54,8 @@ final class SimulatedProcess: @unchecked Sendable {
     /// The fitted churn models that have been published. `fitWatcher` reads them from Kafka.
     private let fits = FitCatalog()
     private var fitWatcher: FitWatcher?
+    /// Each reload reads the fits with a watcher of its own, which must also end with the process.
+    private var reloadWatchers: [FitWatcher] = []
     private var copier: TopicCopier?
     private var endedCount = 0
     private var observer: TraceObserver
@@ -159,6 +161,7 @@ final class SimulatedProcess: @unchecked Sendable {
         guard world.options.ownFits != nil else { return apply(version: number) }
         // The daemon reads the extended fit before it gives its workers the rules that need it.
         let watcher = startFitWatcher()
+        reloadWatchers.append(watcher)
         world.scheduler.start("\(name) reload", self) { [unowned self] in
             while !watcher.hasCaughtUp && !isDead { clock.sleep(50) }
             watcher.requestStop()
@@ -256,6 +259,7 @@ final class SimulatedProcess: @unchecked Sendable {
         for worker in workers { worker.requestStop() }
         intake?.requestStop()
         fitWatcher?.requestStop()
+        for watcher in reloadWatchers { watcher.requestStop() }
         for follower in followers { follower.requestStop() }
     }
 
@@ -286,7 +290,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Breaks the reference cycles at the end of a run.
     func dispose() {
         workers = []
-        (fitWatcher, copier) = (nil, nil)
+        (fitWatcher, reloadWatchers, copier) = (nil, [], nil)
         (intake, watermarkReader, followers) = (nil, nil, [])
         fibers = []
         pausedFibers = []
