@@ -97,7 +97,7 @@ final class PollerRig {
         let (source, loaded) = (source, try #require(configuration.pulls.first))
         let plan = PullPlan(
             settings: loaded.settings, mapping: loaded.mapping, fingerprint: fingerprint, mappingDigest: 0,
-            makeSource: { source })
+            makeSource: { _ in source })
         let clock = TrustedClock(sources: { (source.time, source.time) }, interval: { source.time })
         let ports = PollerPorts(brokers: log, exchange: exchange, clock: clock, logger: Logger(minimum: .error))
         poller = SourcePoller(plan, configuration, ports, status: status, session: try #require(exchange.session))

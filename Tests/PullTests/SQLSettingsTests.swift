@@ -4,6 +4,7 @@ import Model
 import Pull
 import Settings
 import Testing
+import Threads
 
 @testable import SQLClient
 
@@ -36,7 +37,7 @@ import Testing
     func theZoneOfTheInputIsTheDefault(keys: String, zone: String) throws {
         let configuration = try load(
             "url: 'postgresql://db.invalid/till', query: q\(keys)", input: ", zone: Asia/Tokyo")
-        let source = try configuration.pulls[0].makeSource() as? SQLSource
+        let source = try configuration.pulls[0].makeSource(Cancellation()) as? SQLSource
         #expect(source?.zone.name == zone)
     }
 

@@ -133,7 +133,6 @@ private final class ScriptedReader: SQLReader {
             (.init([("order_number", .inexactNumber, nil)]), "'order_number' has a type that rfmd cannot read"),
             (.init([("references", .inexactNumber, nil)]), "'references' has a type that rfmd cannot read"),
             (.init([("photo", .unreadable, nil)]), "'photo' has a type that rfmd cannot read exactly"),
-            (.init([("updated_at", .date, nil)]), "has no time of day"),
         ]
         for (reader, text) in faults {
             reader.remainingRows = 0
@@ -143,11 +142,11 @@ private final class ScriptedReader: SQLReader {
     }
 
     @Test(arguments: [
-        ("Berlin", "", "1970-01-01 00:00:00"), ("Berlin", "2026-01-15T12:00:00.900Z", "2026-01-15 11:00:00"),
-        ("New York", "2026-01-15T12:00:00Z", "2026-01-15 06:00:00"),
-        // Ten minutes before the clocks go back to 01:00, and ten minutes after they have gone forward to 03:00.
-        ("New York", "2026-11-01T05:50:00Z", "2026-11-01 00:50:00"),
-        ("New York", "2026-03-08T07:10:00Z", "2026-03-08 02:10:00"),
+        ("Berlin", "", "1970-01-01 00:00:00"), ("Berlin", "2026-01-15T12:00:00.900Z", "2026-01-15 00:00:00"),
+        ("New York", "2026-01-15T12:00:00Z", "2026-01-15 00:00:00"),
+        // In each of these, one of the two clocks has only just passed midnight.
+        ("Berlin", "2026-01-15T00:50:00Z", "2026-01-14 00:00:00"),
+        ("New York", "2026-01-15T05:50:00Z", "2026-01-14 00:00:00"),
     ])
     func theParameterSuitsUTCAndLocalTimes(city: String, since: String, parameter: String) throws {
         let reader = ScriptedReader()

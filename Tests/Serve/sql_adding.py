@@ -56,7 +56,7 @@ def test_add_refuses_a_query_that_would_miscount(shop: Shop, till: SQLTill) -> N
     unreadable.append({"customer_id": till.choose(postgres="card::real", mysql="CAST(card AS FLOAT)")})
     for columns, phrase in [
         ({"status": None}, "add 'counts' AS status"), ({"AMOUNT": "refunded"}, "two columns named 'amount'"),
-        ({"updated_at": "CAST(changed AS DATE)"}, "has no time of day"), ({"order_id": "1"}, "the order '1' twice"),
+        ({"order_id": "1"}, "the order '1' twice"),
         ({"amount": "-total"}, "every row would be rejected"),
         *((columns, "has a type that rfmd cannot read exactly") for columns in unreadable),
     ]:

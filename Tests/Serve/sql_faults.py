@@ -140,7 +140,41 @@ def test_the_time_limit_and_a_stop(shop: Shop, till: SQLTill) -> None:
     stop_promptly(shop)
 
 
+@on_both_servers
+def test_a_reload_cancels_the_query(shop: Shop, till: SQLTill) -> None:
+    (receipt,) = till.sell([7], days_ago=3)
+    with till.database.closed_gate():
+        till.start(query=till.gated_query(receipt), timeout="1h")
+        shop.wait_for("the query", till.database.sessions_at_gate)
+        till.reload(query=till.query())
+        till.check()
+        shop.wait_for("the server to end the query", lambda: not till.database.sessions_at_gate())
+
+
 # Connections
+
+
+def test_postgres_trusts_the_systems_authorities(shop: Shop) -> None:
+    with running(Postgres) as database:
+        till = SQLTill(shop, database)
+        certificate = database.restart_with_tls()
+        for parameters in "sslmode=verify-full", "sslrootcert=system":
+            till.use_url(f"{database.url()}?{parameters}")
+            shop.environment.pop("SSL_CERT_FILE", None)
+            expect_words(till.add(status=1), "certificate verify failed")
+            shop.environment["SSL_CERT_FILE"] = str(certificate)
+            till.add()
+
+
+def test_a_cast_has_the_servers_collation(shop: Shop) -> None:
+    """MySQL 8 gives the library's connections another collation than its tables. This server imitates that."""
+    with running(MariaDB) as database:
+        till = SQLTill(shop, database)
+        till.sell([7])
+        database.run(
+            "ALTER TABLE receipts CONVERT TO CHARACTER SET utf8mb4;"
+            "SET GLOBAL init_connect = 'SET collation_connection = utf8mb4_unicode_ci'")
+        till.add(query=till.query("state <> CAST(id AS CHAR)"))
 
 
 @on_both_servers

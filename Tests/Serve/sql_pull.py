@@ -349,6 +349,17 @@ def test_times(shop: Shop, till: SQLTill) -> None:
 
 
 @on_both_servers
+def test_a_column_with_only_a_day(shop: Shop, till: SQLTill) -> None:
+    """No reread is due, so only a poll can find today's sale."""
+    day = "CAST(sold AS DATE)"
+    till.sell([1], days_ago=3)
+    columns = select_list(occurred_at=day, updated_at=day)
+    till.start(query=f"SELECT {columns} FROM receipts WHERE {day} >= {till.database.parameter}")
+    till.check()
+    expect(till.rereads(), 0)
+
+
+@on_both_servers
 def test_types(shop: Shop, till: SQLTill) -> None:
     till.note(7, days_ago=3).id = 2**63 - 1
     till.database.run(insertion(till.ledger))

@@ -6,6 +6,7 @@ import Model
 import Pull
 import SQLClient
 import Settings
+import Threads
 import Webhooks
 
 package struct PullPlan: Sendable {
@@ -16,7 +17,7 @@ package struct PullPlan: Sendable {
     /// Identifies the input's own mapping. When it changes, the unchanged orders are written again too.
     package let mappingDigest: UInt64
     /// Reads the secrets at each call, so a corrected file needs no reload. It does not connect.
-    package let makeSource: @Sendable () throws(PullFailure) -> any PullSource
+    package let makeSource: @Sendable (Cancellation) throws(PullFailure) -> any PullSource
 }
 
 extension Configuration {
@@ -74,9 +75,9 @@ extension Configuration {
             let digest = Digest(of: Array((intake?.mappingText ?? "").utf8)).low
             return PullPlan(settings: pull, mapping: mapping, fingerprint: fingerprint(of: pull), mappingDigest: digest)
             {
-                () throws(PullFailure) -> any PullSource in
+                (cancellation) throws(PullFailure) -> any PullSource in
                 var problems: [DestinationProblem] = []
-                if let source = source(of: pull, &problems), problems.isEmpty { return source }
+                if let source = source(of: pull, cancellation, &problems), problems.isEmpty { return source }
                 let text = problems.map { "\($0.problem.key): \($0.problem.message)" }.joined(separator: "; ")
                 throw PullFailure(text, remedy: "correct the secret, and let the daemon read it")
             }
@@ -94,36 +95,44 @@ extension Configuration {
     /// Returns what is wrong with the pulls' secrets.
     package func pullProblems() -> [DestinationProblem] {
         var problems: [DestinationProblem] = []
-        for pull in settings.pulls { _ = source(of: pull, &problems) }
+        for pull in settings.pulls { _ = source(of: pull, Cancellation(), &problems) }
         return problems
     }
 
-    private func source(of pull: PullSettings, _ problems: inout [DestinationProblem]) -> (any PullSource)? {
+    private func source(of pull: PullSettings, _ cancellation: Cancellation, _ problems: inout [DestinationProblem])
+        -> (any PullSource)?
+    {
         switch pull.source {
-        case .woocommerce(let shop): source(of: shop, &problems)
-        case .sql(let database): source(of: database, zone: zone(of: pull), &problems)
+        case .woocommerce(let shop): source(of: shop, cancellation, &problems)
+        case .sql(let database): source(of: database, zone: zone(of: pull), cancellation, &problems)
         }
     }
 
-    private func source(of shop: WooCommerceSettings, _ problems: inout [DestinationProblem]) -> WooCommerceSource? {
+    private func source(
+        of shop: WooCommerceSettings, _ cancellation: Cancellation, _ problems: inout [DestinationProblem]
+    ) -> WooCommerceSource? {
         let key = readSecret(shop.key, &problems) { _ in nil }
         let secret = readSecret(shop.secret, &problems) { _ in nil }
         checkCertificates(shop.certificates, &problems)
         guard let key, let secret, let url = WooCommerceAPI.address(shop.url.value) else { return nil }
-        let api = WooCommerceAPI(url: url, key: key, secret: secret, certificates: shop.certificates?.value)
+        let api = WooCommerceAPI(
+            url: url, key: key, secret: secret, certificates: shop.certificates?.value, cancellation: cancellation)
         return WooCommerceSource(api, currency: settings.money.currency.value)
     }
 
-    private func source(of database: SQLSettings, zone: ZoneTable, _ problems: inout [DestinationProblem]) -> SQLSource?
-    {
+    private func source(
+        of database: SQLSettings, zone: ZoneTable, _ cancellation: Cancellation, _ problems: inout [DestinationProblem]
+    ) -> SQLSource? {
         let secret = readSecret(database.url, &problems) { url in
             if database.isPostgres { return PostgresText.problem(withURL: url.revealed()) }
             return MySQLAddress(url.revealed()) == nil ? MySQLAddress.expectation : nil
         }
         guard let url = secret?.revealed() else { return nil }
         return SQLSource(query: database.query, zone: zone) { () throws(SQLFailure) -> any SQLReader in
-            if let address = MySQLAddress(url) { return try MySQLReader(address, timeout: database.timeout) }
-            return try PostgresReader(url: url, zone: zone.name, timeout: database.timeout)
+            if let address = MySQLAddress(url) {
+                return try MySQLReader(address, timeout: database.timeout, cancellation: cancellation)
+            }
+            return try PostgresReader(url: url, zone: zone.name, timeout: database.timeout, cancellation: cancellation)
         }
     }
 

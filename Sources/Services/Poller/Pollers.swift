@@ -39,9 +39,9 @@ package final class Pollers: Sendable {
         statuses.withLock { $0 = started }
     }
 
-    /// Does not wait for the threads, because a request may take minutes. They begin no further batch.
+    /// Does not wait for the threads, because connecting cannot be cancelled. They begin no further batch.
     package func requestStop() {
-        for status in statuses.withLock({ $0 }) { status.requestStop() }
+        for status in statuses.withLock({ $0 }) { status.cancellation.request() }
     }
 
     package var problems: [HealthProblem] { activeStatuses.flatMap(\.problems) }

@@ -1,16 +1,17 @@
 // What a poller's thread shares with the rest of the daemon.
 import Reporting
 import Synchronization
+import Threads
 
 final class PullStatus: Sendable {
     let topic: String
-    private let state = Mutex((isStopping: false, ordersRead: Int64(0), problems: [HealthProblem]()))
+    /// It stops the thread, and ends the request or the query that the thread is waiting for.
+    let cancellation = Cancellation()
+    private let state = Mutex((ordersRead: Int64(0), problems: [HealthProblem]()))
 
     init(topic: String) { self.topic = topic }
 
-    var isStopping: Bool { state.withLock { $0.isStopping } }
-
-    func requestStop() { state.withLock { $0.isStopping = true } }
+    var isStopping: Bool { cancellation.isRequested }
 
     /// How many orders of the history this process has read.
     var ordersRead: Int64 {

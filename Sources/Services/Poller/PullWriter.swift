@@ -32,7 +32,9 @@ final class PullWriter {
     private var recordCount = 0
 
     /// Returns nil while an earlier poller, which may be waiting for a response, still has the file.
-    init?(_ plan: PullPlan, _ configuration: Configuration, _ ports: PollerPorts, session: Int) throws(PullFailure) {
+    init?(
+        _ plan: PullPlan, _ configuration: Configuration, _ ports: PollerPorts, session: Int, cancellation: Cancellation
+    ) throws(PullFailure) {
         let (settings, topic) = (configuration.settings, plan.settings.topic.value)
         let path =
             "\(settings.snapshots.folder.value)/.\(settings.kafka.group.percentEncoded)-pull-\(topic.percentEncoded)"
@@ -41,7 +43,7 @@ final class PullWriter {
             guard case .cannotOpen(let reason) = error else { return nil }
             throw PullFailure(DatabaseFailure(text: "\(path).lock: \(reason)"))
         }
-        let source = try plan.makeSource()
+        let source = try plan.makeSource(cancellation)
         let findsDeletions = source is any DeletingSource
         let store = try onDisk(PulledOrderStore("\(path).db", lock: lock))
         let stored = ports.exchange.latest(of: topic) ?? PullMark()

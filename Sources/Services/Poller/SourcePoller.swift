@@ -61,7 +61,9 @@ final class SourcePoller {
         }
         guard isPoll || isRereadDue else { return false }
         do throws(PullFailure) {
-            if writer == nil { writer = try PullWriter(plan, configuration, ports, session: session) }
+            if writer == nil {
+                writer = try PullWriter(plan, configuration, ports, session: session, cancellation: status.cancellation)
+            }
             guard let writer else { return false }
             if isPoll && writer.mark.hasHistory { try continuePoll(writer) } else { try continuePass(writer) }
             try writer.offerMark()

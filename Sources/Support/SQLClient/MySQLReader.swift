@@ -1,35 +1,50 @@
 // Streams the rows of a query from MySQL or MariaDB through a prepared statement.
 import CMariaDB
 import Glibc
+import Threads
 
 package final class MySQLReader: SQLReader {
     private enum Stage { case connecting, ready, running }
 
     private let library: rfmd_mariadb
     private let handle: UnsafeMutablePointer<MYSQL>
-    private let password: String
+    private let address: MySQLAddress
     private let timeout: Int64
+    private let cancellation: Cancellation
+    private var watchedSocket: Int32?
     private var stage = Stage.connecting
     private var statement: UnsafeMutablePointer<MYSQL_STMT>?
     private var values: [MySQLValue] = []
 
     /// `timeout` is the query's time limit in ms.
-    package init(_ address: MySQLAddress, timeout: Int64) throws(SQLFailure) {
+    package init(_ address: MySQLAddress, timeout: Int64, cancellation: Cancellation) throws(SQLFailure) {
         guard let library = rfmd_mariadb_load()?.pointee, let handle = library.mysql_init(nil) else {
             throw SQLFailure(cause: .library, text: "libmariadb.so.3 cannot be loaded")
         }
-        (self.library, self.handle, password, self.timeout) = (library, handle, address.password, timeout)
+        (self.library, self.handle, self.address) = (library, handle, address)
+        (self.timeout, self.cancellation) = (timeout, cancellation)
         try setOptions()
-        try connect(to: address)
+        try connect()
         try prepareSession()
         stage = .ready
     }
 
     deinit {
+        if stage == .running && cancellation.isRequested { killQuery() }
         // Closing the statement would otherwise read all remaining rows.
         if stage == .running { _ = library.mariadb_cancel(handle) }
         closeStatement()
         library.mysql_close(handle)
+        if let watchedSocket { cancellation.unwatch(watchedSocket) }
+    }
+
+    /// The server notices a closed connection only when it sends a row. Every user may end their own queries.
+    private func killQuery() {
+        let (address, statement) = (address, "KILL QUERY \(library.mysql_thread_id(handle))")
+        SystemThread.detached("cancel") {
+            guard let other = try? MySQLReader(address, timeout: 1_000, cancellation: Cancellation()) else { return }
+            withExtendedLifetime(other) { _ = other.library.mysql_query(other.handle, statement) }
+        }
     }
 
     // MARK: Connecting
@@ -48,7 +63,7 @@ package final class MySQLReader: SQLReader {
         try set(MYSQL_OPT_READ_TIMEOUT, [timeoutSeconds + 5])
     }
 
-    private func connect(to address: MySQLAddress) throws(SQLFailure) {
+    private func connect() throws(SQLFailure) {
         // Both are always set, because their defaults differ between the library's versions.
         try set(MYSQL_OPT_SSL_ENFORCE, [address.tlsMode != .disable])
         try set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, [address.tlsMode == .verifyFull])
@@ -57,10 +72,11 @@ package final class MySQLReader: SQLReader {
         if address.socket == nil { try set(MYSQL_OPT_PROTOCOL, [MYSQL_PROTOCOL_TCP.rawValue]) }
         let host = address.socket == nil ? address.host : "localhost"
         let connected = library.mysql_real_connect(
-            handle, host, address.user, password, address.database, UInt32(address.port), address.socket, 0)
+            handle, host, address.user, address.password, address.database, UInt32(address.port), address.socket, 0)
         if connected == nil { throw failure }
         // A child process, such as one that reads an upload, would otherwise inherit the signed-in connection.
         _ = fcntl(library.mysql_get_socket(handle), F_SETFD, FD_CLOEXEC)
+        watchedSocket = cancellation.watch(library.mysql_get_socket(handle))
     }
 
     /// The session is in UTC, because a named zone needs tables that many servers lack. Only MariaDB runs the first
@@ -71,6 +87,8 @@ package final class MySQLReader: SQLReader {
             /*M! , max_statement_time = \(timeoutSeconds) */ /*!50708 , max_execution_time = \(timeout) */
             """
         try check(library.mysql_query(handle, settings))
+        // The library connects with MariaDB's collation, which MySQL 8 refuses to compare with that of its tables.
+        try check(library.mysql_query(handle, "SET NAMES utf8mb4"))
         try check(library.mysql_query(handle, "SET SESSION TRANSACTION READ ONLY"))
     }
 
@@ -153,7 +171,6 @@ package final class MySQLReader: SQLReader {
         let binaryCharacterSet = 63
         return switch field.type {
         case MYSQL_TYPE_TIMESTAMP: .utcTime
-        case MYSQL_TYPE_DATE: .date
         case MYSQL_TYPE_FLOAT: .inexactNumber
         case MYSQL_TYPE_BIT, MYSQL_TYPE_GEOMETRY: .unreadable
         default: isString && field.charsetnr == binaryCharacterSet ? .unreadable : .text
@@ -171,7 +188,7 @@ package final class MySQLReader: SQLReader {
         let isOfStatement = statement != nil && library.mysql_stmt_errno(statement) != 0
         let code = isOfStatement ? library.mysql_stmt_errno(statement) : library.mysql_errno(handle)
         let original = isOfStatement ? library.mysql_stmt_error(statement) : library.mysql_error(handle)
-        let message = SQLFailure.redacted(original.map { String(cString: $0) } ?? "", passwords: [password])
+        let message = SQLFailure.redacted(original.map { String(cString: $0) } ?? "", passwords: [address.password])
         let cause = Self.cause(of: code)
         if stage == .connecting || cause == .connection {
             return SQLFailure(cause: .connection, text: "no connection to MySQL: \(message) (error \(code))")

@@ -33,11 +33,12 @@ package final class PostgresConnection<Failure: Error> {
     ) throws(Failure) {
         (self.failure, self.shouldWait, self.timeout) = (failure, shouldWait, timeout)
         // The URL overrides the options before it.
-        let options: KeyValuePairs = [
+        let own: KeyValuePairs = [
             "application_name": "rfmd", "connect_timeout": "\(max(2, timeout / 1_000))", "keepalives_idle": "20",
             "keepalives_interval": "5", "target_session_attrs": writes ? "read-write" : "any",
             "dbname": url, "client_encoding": "UTF8",
         ]
+        let options = Array(own) + PostgresText.systemAuthorities(for: url)
         let (keys, values) = (options.map { strdup($0.key) }, options.map { strdup($0.value) })
         defer { for text in keys + values { free(text) } }
         handle = PQconnectdbParams(keys.map { UnsafePointer($0) } + [nil], values.map { UnsafePointer($0) } + [nil], 1)
@@ -52,6 +53,18 @@ package final class PostgresConnection<Failure: Error> {
             if (try? PQclear(lastResult())) != nil { _ = try? run("ROLLBACK") }
         }
         PQfinish(handle)
+    }
+
+    /// Asks the server to end a running query, which it would otherwise finish although nobody reads the result.
+    func cancelQuery() {
+        guard PQtransactionStatus(handle) == PQTRANS_ACTIVE, let request = PQgetCancel(handle) else { return }
+        let address = UInt(bitPattern: request)
+        // The call has no time limit.
+        SystemThread.detached("cancel") {
+            var message = [CChar](repeating: 0, count: 256)
+            PQcancel(OpaquePointer(bitPattern: address), &message, Int32(message.count))
+            PQfreeCancel(OpaquePointer(bitPattern: address))
+        }
     }
 
     /// Returns the first column of the result, with an empty string for null. Without parameters, `sql` may hold several

@@ -8,7 +8,6 @@ package final class PostgresReader: SQLReader {
         case boolean = 16
         case real = 700
         case money = 790
-        case date = 1_082
         case timestamptz = 1_184
     }
 
@@ -17,18 +16,19 @@ package final class PostgresReader: SQLReader {
     private let connection: PostgresConnection<PostgresError>
     private let passwords: [String]
     private let timeout: Int64
+    private let cancellation: Cancellation
     /// The monotonic time by which the query must end, or nil until it runs.
     private var deadline: Int64?
     private var rows: OpaquePointer?
     private var row: Int32 = -1
 
     /// `zone` names the zone of times that have none. `timeout` is the query's time limit in ms.
-    package init(url: String, zone: String, timeout: Int64) throws(SQLFailure) {
+    package init(url: String, zone: String, timeout: Int64, cancellation: Cancellation) throws(SQLFailure) {
         let passwords = PostgresText.passwords(in: url)
-        (self.passwords, self.timeout) = (passwords, timeout)
+        (self.passwords, self.timeout, self.cancellation) = (passwords, timeout, cancellation)
         do throws(PostgresError) {
             connection = try PostgresConnection(
-                url: url, timeout: 10_000, writes: false, shouldWait: { true }, failure: { $0 })
+                url: url, timeout: 10_000, writes: false, shouldWait: { !cancellation.isRequested }, failure: { $0 })
             try connection.run(
                 """
                 BEGIN ISOLATION LEVEL READ COMMITTED READ ONLY;
@@ -41,7 +41,10 @@ package final class PostgresReader: SQLReader {
         }
     }
 
-    deinit { PQclear(rows) }
+    deinit {
+        if cancellation.isRequested { connection.cancelQuery() }
+        PQclear(rows)
+    }
 
     package func now() throws(SQLFailure) -> Int64 {
         try execute("SELECT floor(extract(epoch FROM now()) * 1000)::bigint")
@@ -88,7 +91,6 @@ package final class PostgresReader: SQLReader {
     private func kind(at column: Int32) -> SQLColumn.Kind {
         switch TypeID(rawValue: PQftype(rows, column)) {
         case .boolean: .flag
-        case .date: .date
         case .real, .money: .inexactNumber
         default: .text
         }

@@ -3,7 +3,7 @@ import Model
 
 package struct SQLColumn: Equatable, Sendable {
     package enum Kind: Sendable {
-        case text, date
+        case text
         /// A boolean, whose text is `t` or `f`.
         case flag
         /// A time in UTC, whose text does not say so.

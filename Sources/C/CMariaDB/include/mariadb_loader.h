@@ -5,7 +5,7 @@
 
 #define RFMD_MARIADB_FUNCTIONS(X) \
     X(mysql_server_init) X(mysql_init) X(mysql_options) X(mysql_real_connect) X(mysql_query) \
-    X(mysql_errno) X(mysql_error) X(mysql_get_socket) X(mariadb_cancel) X(mysql_close) \
+    X(mysql_errno) X(mysql_error) X(mysql_get_socket) X(mysql_thread_id) X(mariadb_cancel) X(mysql_close) \
     X(mysql_stmt_init) X(mysql_stmt_prepare) X(mysql_stmt_param_count) X(mysql_stmt_field_count) \
     X(mysql_stmt_bind_param) X(mysql_stmt_execute) \
     X(mysql_stmt_result_metadata) X(mysql_fetch_fields) X(mysql_free_result) \

@@ -34,10 +34,6 @@ enum ColumnCheck {
             (.inexactNumber, "references"):
             // MySQL writes both 1234567 and 1234568 as 1234570, which would make one customer of two.
             throw PullFailure(inexact, remedy: "convert it, as in CAST(id AS SIGNED), or id::bigint in PostgreSQL")
-        case (.date, "updated_at"):
-            throw PullFailure(
-                "the column 'updated_at' has no time of day, so polls would miss today's changes",
-                remedy: "leave it out, and compare the day with the parameter cast to DATE")
         default: break
         }
     }

@@ -40,10 +40,11 @@ package final class SQLSource: PullSource {
     }
 
     /// Returns a time without a zone that is early enough whether the query compares it with UTC or with local times,
-    /// even in the hour that repeats in autumn. It is never before 1970, for which MySQL's UNIX_TIMESTAMP is NULL.
+    /// even in the hour that repeats in autumn. It is a midnight, because a column may hold only the day. It is never
+    /// before 1970, for which MySQL's UNIX_TIMESTAMP is NULL.
     private func parameter(for since: Int64?) -> String {
         let time = since.map { max(0, min($0, zone.local($0)) - 3_600_000) } ?? 0
-        return String(CivilTime.text(time).prefix(19)).replacing("T", with: " ")
+        return "\(CivilTime.text(time).prefix(10)) 00:00:00"
     }
 
     private func withRemedy<Value>(_ call: () throws(SQLFailure) -> Value) throws(PullFailure) -> Value {
@@ -59,6 +60,8 @@ package final class SQLSource: PullSource {
         case .timeLimit: "add an index on the column that the query compares with its parameter, or raise 'timeout'"
         case .query where failure.text.contains(/syntax|parameter|[$?]/):
             "correct the query; its parameter is $1 in PostgreSQL and ? in MySQL"
+        case .query where failure.text.contains("round(double precision"):
+            "convert the number first, as in ROUND(total::numeric, 2)"
         case .query: "correct the query"
         case .value: "run the query in the database's own client to see the message"
         }

@@ -31,7 +31,9 @@ package final class WooCommerceAPI {
     private var clockOffset: Int64?
 
     /// `url` is a result of `address`.
-    package init(url: String, key: Secret, secret: Secret, certificates: String?) {
+    package init(
+        url: String, key: Secret, secret: Secret, certificates: String?, cancellation: Cancellation = Cancellation()
+    ) {
         (self.url, self.key, self.secret) = (url, key, secret)
         signsRequests = !url.hasPrefix("https://")
         var options = WebPool.Options()
@@ -42,7 +44,8 @@ package final class WooCommerceAPI {
         let pool = WebPool(options)
         transport = { request in
             pool.start(request, tag: 0)
-            while true { if let ended = pool.poll(1_000).first { return ended.outcome } }
+            while !cancellation.isRequested { if let ended = pool.poll(100).first { return ended.outcome } }
+            return .notSent("it was cancelled")
         }
     }
 

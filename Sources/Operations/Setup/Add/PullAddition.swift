@@ -4,6 +4,7 @@ import Config
 import Model
 import Pull
 import Settings
+import Threads
 
 struct PullAddition {
     let change: ConfigurationChange
@@ -104,7 +105,7 @@ struct PullAddition {
             return []
         }
         do {
-            let source = try trial.pulls[index].makeSource()
+            let source = try trial.pulls[index].makeSource(Cancellation())
             if let shop = source as? WooCommerceSource { try describe(shop.api.overview(), trial) }
             guard let database = source as? SQLSource else { return [] }
             try preview(database)
