@@ -255,6 +255,7 @@ def listmonk(request: Request) -> None:
     require(type(body["template_id"]) is int, "template_id is not an integer")
     require(body.get("subscriber_mode") in ("external", "fallback"), "the recipient is not a subscriber")
     require(isinstance(body.get("data", {}), dict), "data is not an object")
+    require(all(isinstance(header, dict) for header in body.get("headers", [])), "headers is not a list of objects")
     require(isinstance(body["subscriber_emails"], list) and body["subscriber_emails"], "no list of recipients")
     for address in body["subscriber_emails"]:
         require(re.fullmatch(r"[^@\s]+@[^@\s]+", address), "a recipient is not an address")

@@ -101,7 +101,9 @@ def expect_outcomes(shop: Shop, **wanted: int) -> None:
 
 def mail(address: str, name: str, variant: str, code: str) -> tuple[str, dict]:
     data = {"name": name, "variant": variant, "code": code}
-    return address, {"subscriber_mode": "external", "subscriber_emails": [address], "template_id": 5, "data": data}
+    return address, {
+        "subscriber_mode": "external", "subscriber_emails": [address], "template_id": 5, "data": data,
+        "headers": [{"List-Unsubscribe": "<mailto:unsubscribe@shop.example>"}]}
 
 
 def sms(number: str, code: str) -> tuple[str, dict]:
