@@ -97,7 +97,7 @@ struct SourceAddition {
         if !settings.hasSourceOfOptOuts && !hasConsentColumn {
             change.notes.append(
                 "No source reports opt-outs, so rfmd cannot tell who has unsubscribed. Before you start a campaign, "
-                    + "import that list with 'rfmd import --opt-outs FILE', or send opt-outs as events (docs/people/consent.md)."
+                    + "import that list with 'rfmd import --opt-outs FILE --send', or send opt-outs as events (docs/people/consent.md)."
             )
         }
         if settings.pulls.contains(where: { $0.topic.value == topic }) { return }

@@ -231,7 +231,7 @@ package struct ConfigurationDraft {
         }
         if webhookSetup != nil && !receivesOptOuts {
             findings.append(
-                "This format reports no opt-outs, so import them with 'rfmd import --opt-outs FILE', or add a source "
+                "This format reports no opt-outs, so import them with 'rfmd import --opt-outs FILE --send', or add a source "
                     + "that reports them (docs/people/consent.md).")
         }
         return findings
