@@ -55,7 +55,7 @@ package struct InputDraft {
         "# format: mapped", "# events:", "#   - type: purchase", "#     fields:", "#       order_id: /order/id",
         "#       customer_id: /customer/id", "#       amount: /order/total", "#       currency: /order/currency",
         "#       occurred_at: /order/created_at",
-        "# For clicks, use 'type: click', and name a session's id in 'anonymous', as that page's first example does.",
+        "# # For clicks, use 'type: click', and name a session's id in 'anonymous', as that page's first example does.",
     ]
 
     // MARK: The explanation
