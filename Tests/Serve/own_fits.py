@@ -46,6 +46,20 @@ def test_a_corrected_query_gets_a_new_fit(shop: Shop) -> None:
         assert "fit_outdated" not in till.health()
 
 
+def test_orders_that_come_again_unchanged_get_no_new_fit(shop: Shop) -> None:
+    with running(SERVERS[0]) as database:
+        till = SQLTill(shop, database)
+        best = fill(till)
+        shop.configure(ladders=LADDER)
+        till.start()
+        shop.wait_for("the first fit", lambda: top(shop) == best)
+        till.reload(query=till.query("card > 0"))
+        shop.wait_for("the reread that writes every order again", till.rereads)
+        # A refit would begin after five quiet seconds.
+        till.await_polls(12)
+        expect(len(fits(shop)), 1)
+
+
 def test_a_held_back_successor_is_a_problem(shop: Shop) -> None:
     with running(SERVERS[0]) as database:
         till = SQLTill(shop, database)

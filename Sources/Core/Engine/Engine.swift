@@ -88,6 +88,8 @@ package final class Engine {
     package var effectCount = 0
     /// The number of timers that this process has fired.
     package internal(set) var firedDeadlines: UInt64 = 0
+    /// Whether the latest accepted order update has only repeated its order, as a weekly export does. It is no state.
+    package internal(set) var hasRepeatedOrder = false
     /// The number of attribute values, dimension values and click counts that this process has dropped because of a
     /// limit.
     package internal(set) var droppedPortraitValues: UInt64 = 0

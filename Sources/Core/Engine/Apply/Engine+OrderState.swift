@@ -77,6 +77,12 @@ extension Engine {
         order.setFlags(refunds, isGone: state.isVoided)
         order.sum = paid == nil ? remaining : input.amount ?? 0
         if let paid, refunds.hasRefund { convert(&order, paid) }
+        hasRepeatedOrder =
+            existing.map {
+                ($0.pointee.time, $0.pointee.sum, $0.pointee.flags.contains(.voided)) == (
+                    order.time, order.sum, order.flags.contains(.voided)
+                )
+            } ?? false
         if existing != nil { store.summary(of: row)?.clear() }
         if let existing { existing.pointee = order } else { append(order, row) }
         upsert(paid, of: key, row)

@@ -122,7 +122,8 @@ extension Shard {
                     cursor.counts[decoder.event.pointee.kind] &+= 1
                     if decoder.event.pointee.occurredAt < lateBefore && disposition != .duplicate {
                         switch decoder.event.pointee.kind {
-                        case .purchase, .order, .refund: cursor.lateOrders &+= 1
+                        case .purchase, .refund: cursor.lateOrders &+= 1
+                        case .order where !engine.hasRepeatedOrder: cursor.lateOrders &+= 1
                         default: break
                         }
                     }
