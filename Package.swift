@@ -234,7 +234,8 @@ let package = Package(
         library(
             "Services/Poller",
             [
-                "Model", "Codec", "Disk", "SQLite", "Threads", "Telemetry", "Intake", "Pull", "Worker", "Reporting",
+                "Model", "Codec", "Disk", "SQLite", "Threads", "TextIO", "Telemetry", "Intake", "Pull", "Worker",
+                "Reporting",
                 "Settings", "Config",
             ], optimised),
         library(
@@ -282,7 +283,8 @@ let package = Package(
                 "HTTPServer", "Intake", "Webhooks", "Tables", "Guesser", "Import", "Pull", "Worker", "LocalLog",
                 "SnapshotStore", "Feed", "Delivery", "Analysis", "History", "Reporting", "Cockpit", "Settings",
                 "Config", "Backup", "Offline", "Folders", "Topics", "DeadLetters", "Repairs", "Refits", "ImportSending",
-                "Setup", "Queries", "Identity", "Hosting", "Receiver", "Daemon", "SenderService", "CockpitService",
+                "Setup", "Queries", "Identity", "Hosting", "Receiver", "Poller", "Daemon", "SenderService",
+                "CockpitService",
                 "Supervisor", "Options", "Demo", "Bench",
             ]),
         executable("CLI/rfmd", ["Commands"]),

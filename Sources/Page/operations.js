@@ -16,6 +16,8 @@ const REMEDIES = {
   shards_unserved: 'status',
   snapshot_copies_failing: 'status',
   pull_failed: 'status',
+  orders_not_counted: 'status',
+  status_unknown: 'status',
   backup_unmounted: 'backup',
   backup_failed: 'backup',
   backup_overdue: 'backup',

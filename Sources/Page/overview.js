@@ -132,6 +132,7 @@ function figures(x, q) {
 function headline(x) {
   const { value } = x.kpis.find(k => k.id === 'revenue'),
     shift = shiftSentence(x.change);
+  if (x.missing_orders) return [t('overview.missing', { n: x.missing_orders }), t('overview.missing.why')];
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: duringPeriod(x.period) });
   const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : lengthsSentence(x),

@@ -1,9 +1,11 @@
 """A strict mock of WooCommerce's REST API on loopback, with the traps of a real shop and the faults of its host."""
 
 import base64
+import collections
 import dataclasses
 import datetime
 import email.utils
+import gzip
 import hmac
 import http.server
 import json
@@ -25,7 +27,9 @@ from woocommerce_orders import BASKET, Order, Orders
 
 INDEX, API = "/wp-json/", "/wp-json/wc/v3"
 OAUTH = {"oauth_consumer_key", "oauth_nonce", "oauth_signature", "oauth_signature_method", "oauth_timestamp"}
-PARAMETERS = {"status", "orderby", "order", "per_page", "page", "offset", "modified_after", "dates_are_gmt", "_fields"}
+PARAMETERS = {
+    "status", "orderby", "order", "per_page", "page", "offset", "modified_after", "dates_are_gmt", "_fields", "_",
+    "rest_route"}
 # Every error's body has these words, so that a test can see whether rfmd quotes it.
 BODY_TEXT = "words of the shop"
 
@@ -35,6 +39,8 @@ class Request:
     path: str
     query: dict[str, str]
     authorization: str
+    # The path and the query as they were sent.
+    target: str
     # The consumer key, once the shop has accepted it.
     key: str | None = None
 
@@ -65,8 +71,8 @@ def encoded(text: str) -> str:
     return urllib.parse.quote(text, safe="")
 
 
-# These faults replace the response. The others are strips_authorization, redirect, php_notice, byte_order_mark,
-# cached_page, short_page, cut_off, hang and down.
+# These faults replace the response. The others are strips_authorization, token_plugin, redirect, cached_page,
+# short_page, cut_off, hang, down, and those of STRAY_OUTPUT.
 FIXED_RESPONSES = {
     "wrong_key": error(401, "woocommerce_rest_authentication_error"),
     "firewall": page(403),
@@ -78,6 +84,12 @@ FIXED_RESPONSES = {
     "html_404": page(404),
     "empty_list": data([], headers={"X-WP-Total": "0"}),
 }
+
+# What PHP prints before and after the JSON. It hides a php_notice from a client that accepts only JSON.
+NOTICE = f"<br />\n<b>Warning</b>: Undefined array key [] in {BODY_TEXT}<br />\n"
+STRAY_OUTPUT = {
+    "php_notice": (NOTICE, ""), "forced_notice": (NOTICE, ""), "byte_order_mark": ("\n\ufeff", ""),
+    "stray_letter": ("s", ""), "comment": ("", "\n<!-- Cached [0.2 s] -->"), "late_notice": ("", NOTICE)}
 
 
 class WooCommerce(Orders):
@@ -98,10 +110,21 @@ class WooCommerce(Orders):
         self.fault: str | None = None
         # The look-up of each of these orders gets one of the fixed responses.
         self.look_up_faults: dict[int, str] = {}
+        # PHP fails on these orders. If it fails only on their items, a list of nothing but ids works.
+        self.broken: set[int] = set()
+        self.fails_only_on_items = False
+        # A larger page takes the host too long.
+        self.largest_page = 100
+        # With "plain", WordPress reads the route only from a parameter. With "no_rewrite", it also gets no other path.
+        self.permalinks = "pretty"
+        # If this is set, a cache keeps each successful response under its address.
+        self.cache: dict[str, Response] | None = None
         # The fault `redirect` leads to this other mock.
         self.moved_to: WooCommerce | None = None
         self.server, self.tls = Server(self), tls
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server.server_port}"
+        # WordPress's own address, with the scheme that PHP sees.
+        self.home = self.url
         self.certificate = folder / f"woocommerce-{self.server.server_port}.pem"
         if tls:
             self.server.use_tls(self.certificate)
@@ -129,10 +152,26 @@ class WooCommerce(Orders):
         if self.fault == "redirect" and self.moved_to:
             location = f"{self.moved_to.url}{request.path}?{urllib.parse.urlencode(request.query)}"
             return page(301, {"Location": location})
-        if request.path == INDEX:
-            return data({"timezone_string": self.zone.key})
-        request.key = self.basic_key(request) or self.oauth_key(request)
-        return self.route(request) if request.key else error(401, "woocommerce_rest_cannot_view")
+        if self.cache is None:
+            return self.run_wordpress(request)
+        response = self.cache.get(request.target) or self.run_wordpress(request)
+        if response.status == 200:
+            self.cache[request.target] = response
+        return response
+
+    def run_wordpress(self, request: Request) -> Response:
+        if self.permalinks == "no_rewrite" and request.path != "/index.php":
+            return page(404)
+        if self.permalinks != "pretty" and "rest_route" not in request.query:
+            return page(301, {"Location": f"{self.home}{request.path}/"})
+        path = "/wp-json" + request.query["rest_route"] if "rest_route" in request.query else request.path
+        if self.fault == "token_plugin" and request.authorization:
+            return error(403, "jwt_auth_bad_auth_header")
+        if path == INDEX:
+            return data({"timezone_string": self.zone.key, "home": self.home.replace("http:", "https:")})
+        if "wp-json/wc/" in request.target:
+            request.key = self.basic_key(request) or self.oauth_key(request)
+        return self.route(path, request.query) if request.key else error(401, "woocommerce_rest_cannot_view")
 
     def note_violations(self, request: Request) -> None:
         query = request.query
@@ -147,7 +186,8 @@ class WooCommerce(Orders):
     # Authentication
 
     def basic_key(self, request: Request) -> str | None:
-        if not self.tls or self.fault == "strips_authorization" or not request.authorization.startswith("Basic "):
+        has_header = self.fault != "strips_authorization" and request.authorization.startswith("Basic ")
+        if not self.home.startswith("https:") or not has_header:
             return None
         key, _, secret = base64.b64decode(request.authorization.removeprefix("Basic ")).decode().partition(":")
         return key if self.keys.get(key) == secret else None
@@ -159,7 +199,7 @@ class WooCommerce(Orders):
             return None
         signature = query.pop("oauth_signature")
         pairs = "&".join(f"{encoded(name)}={encoded(value)}" for name, value in sorted(query.items()))
-        text = f"GET&{encoded(self.url + request.path)}&{encoded(pairs)}"
+        text = f"GET&{encoded(self.home + request.path)}&{encoded(pairs)}"
         algorithm = {"HMAC-SHA1": "sha1", "HMAC-SHA256": "sha256"}[query["oauth_signature_method"]]
         wanted = base64.b64encode(hmac.digest(f"{self.keys[key]}&".encode(), text.encode(), algorithm)).decode()
         is_fresh = abs(int(query["oauth_timestamp"]) - self.clock()) <= 900 and query["oauth_nonce"] not in self.nonces
@@ -168,15 +208,18 @@ class WooCommerce(Orders):
 
     # Routes
 
-    def route(self, request: Request) -> Response:
+    def route(self, path: str, query: dict[str, str]) -> Response:
         """A read key also opens the customers and the gateways' settings, but rfmd has no business there."""
-        if request.path == f"{API}/orders":
-            return self.list_orders(request.query)
-        if (id := request.path.removeprefix(f"{API}/orders/")).isdigit():
+        if path == f"{API}/orders":
+            return self.list_orders(query)
+        if (id := path.removeprefix(f"{API}/orders/")).isdigit():
             return self.look_up(int(id))
-        if request.path == f"{API}/data/currencies/current":
+        if path == f"{API}/reports/orders/totals":
+            totals = collections.Counter(order.status for order in self.orders.values() if not order.is_trashed)
+            return data([{"slug": slug, "total": total} for slug, total in ({"unused": 0} | totals).items()])
+        if path == f"{API}/data/currencies/current":
             return data({"code": "EUR", "name": "Euro", "symbol": "&euro;"})
-        self.violations.append(f"the path {request.path}")
+        self.violations.append(f"the path {path}")
         return FIXED_RESPONSES["no_route"]
 
     def look_up(self, id: int) -> Response:
@@ -184,7 +227,7 @@ class WooCommerce(Orders):
             return FIXED_RESPONSES[fault]
         if id not in self.orders:
             return error(404, "woocommerce_rest_shop_order_invalid_id")
-        return data(self.document(self.orders[id]))
+        return FIXED_RESPONSES["fatal_error"] if id in self.broken else data(self.document(self.orders[id]))
 
     def list_orders(self, query: dict[str, str]) -> Response:
         size = int(query.get("per_page", 10))
@@ -194,6 +237,10 @@ class WooCommerce(Orders):
         matches = self.matching(query)
         orders = matches[0 if self.fault == "cached_page" else offset :][:size]
         total = len(matches) if orders else 0
+        if len(orders) > self.largest_page:
+            return page(504)
+        if any(order.id in self.broken for order in orders) and not (self.fails_only_on_items and "_fields" in query):
+            return FIXED_RESPONSES["fatal_error"]
         if self.fault == "short_page":
             # WooCommerce drops unreadable orders after it has cut the page. Baskets stand in for them here.
             orders = [order for order in orders if order.status != BASKET]
@@ -258,7 +305,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             shop.violations.append(f"a {self.command} that may write")
         query = dict(urllib.parse.parse_qsl(target.query, keep_blank_values=True))
         with shop.lock:
-            response = shop.respond(Request(target.path, query, self.headers.get("Authorization", "")))
+            response = shop.respond(Request(target.path, query, self.headers.get("Authorization", ""), self.path))
             fault = shop.fault or ""
         if fault in ("hang", "down", "cut_off"):
             self.close_connection = True
@@ -271,8 +318,18 @@ class Handler(http.server.BaseHTTPRequestHandler):
     do_POST = do_PUT = do_PATCH = do_DELETE = do_HEAD = do_GET
 
     def send(self, response: Response, fault: str) -> None:
-        prefix = {"php_notice": f"<b>Notice</b>: {BODY_TEXT}\n", "byte_order_mark": "\ufeff"}.get(fault, "")
-        body = prefix.encode() + response.body
+        if fault == "php_notice" and self.headers["Accept"] == "application/json":
+            fault = ""
+        before, after = STRAY_OUTPUT.get(fault, ("", ""))
+        body = before.encode() + response.body + after.encode()
+        if before:
+            # PHP can set neither a status nor a header once it has printed something.
+            response = Response(200, body, {"Content-Type": "text/html"})
+        if "gzip" in self.headers.get("Accept-Encoding", ""):
+            body = gzip.compress(body, 1)
+            response = dataclasses.replace(response, headers=response.headers | {"Content-Encoding": "gzip"})
+        else:
+            self.server.shop.violations.append("a request that accepts no compression")
         self.send_response_only(response.status)
         date = email.utils.formatdate(self.server.shop.clock(), usegmt=True)
         for name, value in (response.headers | {"Date": date, "Content-Length": str(len(body))}).items():

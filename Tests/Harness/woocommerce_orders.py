@@ -8,10 +8,12 @@ import itertools
 import json
 import threading
 import zoneinfo
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 BASKET = "checkout-draft"
+# A plugin adds the last one. An order gets its date of payment with any of them.
+PAID = "processing", "completed", "shipped"
 
 
 def money(cents: int) -> str:
@@ -37,6 +39,8 @@ class Order:
     refunds: tuple[tuple[int, int], ...] = ()
     is_trashed: bool = False
     is_anonymised: bool = False
+    currency: str = "EUR"
+    was_paid: bool = False
 
     @property
     def refunded(self) -> int:
@@ -60,6 +64,8 @@ class Orders:
         self.zone, self.posts_storage, self.clock = zoneinfo.ZoneInfo(zone), posts_storage, clock
         self.lock = threading.RLock()
         self.orders: dict[int, Order] = {}
+        # The shop has deleted these, but they remain sales.
+        self.pruned: list[Order] = []
         # Orders and refunds share their ids.
         self.ids = itertools.count(11)
         # A plugin can give the orders numbers that differ from their ids.
@@ -74,12 +80,14 @@ class Orders:
 
     def place(
         self, email: str, cents: int, *, account: int = 0, at: float | None = None, status: str = "completed",
-        modified: float | None = None,
+        modified: float | None = None, currency: str = "EUR",
     ) -> int:
         with self.lock:
             id, placed = next(self.ids), int(at or self.clock())
             number = str(id + self.number_offset)
-            self.orders[id] = Order(id, number, email, cents, account, status, placed, int(modified or placed))
+            self.orders[id] = Order(
+                id, number, email, cents, account, status, placed, int(modified or placed), currency=currency,
+                was_paid=status in PAID)
             if account:
                 self.accounts.setdefault(str(account), email)
             self.announce("order.created", id)
@@ -102,9 +110,18 @@ class Orders:
     def restore(self, id: int) -> None:
         self.change(id, "order.restored", is_trashed=False)
 
+    def prune(self, id: int) -> None:
+        with self.lock:
+            self.pruned.append(self.orders.pop(id))
+
     def delete(self, id: int) -> None:
         with self.lock:
             del self.orders[id]
+
+    def relaunch(self) -> None:
+        """The shop is built anew at the same address, without its orders."""
+        with self.lock:
+            self.orders, self.ids = {}, itertools.count(11)
 
     def anonymise(self, email: str) -> None:
         with self.lock:
@@ -115,6 +132,8 @@ class Orders:
         with self.lock:
             if moves_time:
                 fields.setdefault("modified", int(self.clock()))
+            if fields.get("status") in PAID:
+                fields["was_paid"] = True
             self.orders[id] = dataclasses.replace(self.orders[id], **fields)
             if topic:
                 self.announce(topic, id)
@@ -129,12 +148,13 @@ class Orders:
         with self.lock:
             return [order.id for order in self.orders.values() if order.email == email]
 
-    def ledger(self) -> dict[str, tuple[int, int]]:
+    def ledger(self, without: Collection[int] = ()) -> dict[str, tuple[int, int]]:
         """Returns the paid orders and the cents of each address. Anonymised orders belong to nobody."""
         totals: dict[str, tuple[int, int]] = {}
         with self.lock:
-            for order in self.orders.values():
-                if order.status in ("processing", "completed") and not order.is_trashed and not order.is_anonymised:
+            for order in *self.orders.values(), *self.pruned:
+                is_sale = order.status in PAID and not order.is_trashed
+                if is_sale and not order.is_anonymised and order.id not in without:
                     count, cents = totals.get(order.email, (0, 0))
                     totals[order.email] = (count + 1, cents + order.cents - order.refunded)
         return totals
@@ -142,7 +162,8 @@ class Orders:
     def document(self, order: Order) -> dict[str, Any]:
         return {
             "id": order.id, "parent_id": 0, "number": order.number, "order_key": f"wc_order_k{order.id}",
-            "status": "trash" if order.is_trashed else order.status, "currency": "EUR", "total": money(order.cents),
+            "status": "trash" if order.is_trashed else order.status, "currency": order.currency,
+            "total": money(order.cents), "date_paid_gmt": wall_time(order.placed) if order.was_paid else None,
             "date_created": wall_time(order.placed, self.zone), "date_created_gmt": wall_time(order.placed),
             "date_modified": wall_time(order.modified, self.zone), "date_modified_gmt": wall_time(order.modified),
             "customer_id": order.account, "billing": order.billing, "created_via": "checkout", "transaction_id": "",

@@ -10,9 +10,10 @@ import Worker
 private let start: Int64 = 1_750_000_000_000
 private let minute: Int64 = 60_000
 
-private func mark(polledAt: Int64, slowest: Int64 = 0) -> PullMark {
+private func mark(polledAt: Int64?, slowest: Int64 = 0) -> PullMark {
     var mark = PullMark()
-    (mark.cursor, mark.polledAt, mark.hasHistory, mark.slowest) = (polledAt, polledAt, true, slowest)
+    (mark.cursor, mark.slowest) = (polledAt, slowest)
+    mark.stage = polledAt.map { .polling(polledAt: $0) } ?? .firstPoll
     return mark
 }
 
@@ -35,8 +36,8 @@ extension SourceWatch {
         let text = "18446744073709551615 -2 3 4 5 1 7 8 9 10" + (position.map { " \($0)" } ?? "")
         let mark = try #require(PullMark(text))
         #expect([mark.file, mark.batch, mark.cursor, mark.polledAt] == [-2, 3, 4, 5])
-        #expect([mark.passBeganAt, mark.passEndedAt, mark.slowest, mark.oldest] == [7, 8, 9, 10])
-        #expect(mark.hasHistory && mark.position == position)
+        #expect([mark.pass?.beganAt, mark.slowest, mark.oldest] == [7, 9, 10] && mark.reread == .done(at: 8))
+        #expect(mark.hasHistory && mark.pass?.position == position)
         #expect(mark.text == text)
     }
 
@@ -65,7 +66,7 @@ extension SourceWatch {
     @Test(arguments: [true, false]) func aHistoryAlwaysHoldsActions(waitsForOrders: Bool) {
         let watch = makeWatch(holdsActions: waitsForOrders)
         #expect(watch.holds(at: start))
-        #expect(watch.holds(at: start, adopting: mark(polledAt: 0)))
+        #expect(watch.holds(at: start, adopting: mark(polledAt: nil)))
         #expect(!watch.holds(at: start, adopting: mark(polledAt: start)))
         #expect(watch.announcements.map(\.kind) == [.ordersMissing, .ordersComplete])
         #expect(watch.holds(at: start + 4 * minute) == waitsForOrders)
@@ -127,7 +128,7 @@ extension SourceWatch {
         let watch = makeWatch()
         let times = (24 * 7..<24 * 28).map { (hour: Int64) in start - hour * 60 * minute }
         for time in times { watch.note(.order, at: time, from: nil, arrivedAt: start) }
-        #expect(watch.holds(at: start, adopting: mark(polledAt: 0)))
+        #expect(watch.holds(at: start, adopting: mark(polledAt: nil)))
         #expect(watch.status.compactMap(\.problem) == [])
         #expect(watch.holds(at: start, adopting: mark(polledAt: start)))
         #expect(watch.status.compactMap(\.problem) == [.quiet])

@@ -37,6 +37,26 @@ def own_source_that_has_stopped(place: Place) -> None:
             visit.quiet()
 
 
+def own_orders_that_are_missing(place: Place) -> None:
+    """Overview states no revenue, and leads to the reason and the remedy."""
+    missing = {"problems": problems("orders_not_counted", "status_unknown")}
+    for language, width, title, notice in (
+        ("en-US", 1280, "195 orders are missing", "Some of your orders are not counted."),
+        ("zh-CN", 390, "缺少", "有些订单尚未计入。"),
+    ):
+        with Visit(place, language, width=width) as visit:
+            alter(visit, "overview", lambda answer: answer.update(missing, missing_orders=195, change=None))
+            alter(visit, "operations", lambda answer: answer.update(missing))
+            visit.open("overview", ".strip.warned")
+            expect_text(visit, "main h1", title, "195")
+            visit.picture(f"missing-overview-{language}")
+            visit.fits()
+            visit.page.locator(".strip.warned a").click()
+            visit.page.wait_for_selector(".alerts .command")
+            expect_text(visit, "main", notice, "rfmd status")
+            visit.quiet()
+
+
 def own_backup_that_has_failed(place: Place) -> None:
     """Overview does not look well, and leads to the reason and the remedy."""
     for language, width, title, badge in (

@@ -9,7 +9,8 @@ import Testing
         var (paging, passed) = (OrderPaging(), [Int]())
         for _ in 0..<200 where paging.list == .any {
             let (ids, total) = page(paging.offset)
-            let (newCount, next) = try paging.advance(over: ids, total: total)
+            let orders = ids.map { PulledOrder(id: String($0), placedAt: nil, modifiedAt: nil, value: []) }
+            let (newCount, next) = try paging.advance(over: OrderPage(slots: orders, size: 100, total: total))
             passed += ids.suffix(newCount)
             paging = OrderPaging(position: next?.position)
         }

@@ -97,13 +97,14 @@ final class PollerRig {
         let (source, loaded) = (source, try #require(configuration.pulls.first))
         let plan = PullPlan(
             settings: loaded.settings, mapping: loaded.mapping, fingerprint: fingerprint, mappingDigest: 0,
+            fileStem: loaded.fileStem,
             makeSource: { _ in source })
         let clock = TrustedClock(sources: { (source.time, source.time) }, interval: { source.time })
         let ports = PollerPorts(brokers: log, exchange: exchange, clock: clock, logger: Logger(minimum: .error))
         poller = SourcePoller(plan, configuration, ports, status: status, session: try #require(exchange.session))
     }
 
-    /// Lets time pass, and the poller do all that is due. Returns the new records' values, with backfill marked.
+    /// Lets time pass, and the poller do all that is due. Returns the new records' notes or values, with backfill marked.
     @discardableResult
     func run(after milliseconds: Int64 = 0) throws -> [String] {
         source.time += milliseconds
@@ -119,7 +120,8 @@ final class PollerRig {
             input, from: nextOffset, end: reader.range(of: input).end, progress: {},
             body: { record in
                 let headers = reader.headers(of: record)
-                let value = record.value.map { String(decoding: $0, as: UTF8.self) } ?? ""
+                let json = record.value.map { String(decoding: $0, as: UTF8.self) } ?? ""
+                let value = json.firstMatch(of: /"note":"([^"]*)"/).map { String($0.1) } ?? json
                 values.append(headers.contains(RecordHeader("rfm-backfill", "told")) ? "\(value) (backfill)" : value)
                 let date = headers.first { $0.name == "rfm-read-at" }?.value ?? []
                 dates.append(Int64(String(decoding: date, as: UTF8.self)) ?? 0)

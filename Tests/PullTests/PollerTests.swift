@@ -3,6 +3,7 @@ import Foundation
 import Intake
 import Model
 import Pull
+import SQLite
 import Testing
 import Worker
 
@@ -13,9 +14,13 @@ private let start = PollerRig.start
 
 /// The first word of `text` is the id. The times are relative to the test's start.
 private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil) -> PulledOrder {
-    PulledOrder(
-        id: String(text.prefix { $0 != " " }), placedAt: start + placed, modifiedAt: start + (modified ?? placed),
-        value: Array(text.utf8))
+    let id = String(text.prefix { $0 != " " })
+    let json = """
+        {"id":\(id),"note":"\(text)","status":"completed","total":"10","currency":"EUR","customer_id":7,
+        "date_created_gmt":"\(CivilTime.text(start + placed))"}
+        """
+    return PulledOrder(
+        id: id, placedAt: start + placed, modifiedAt: start + (modified ?? placed), value: Array(json.utf8))
 }
 
 @Suite struct PollerTests {
@@ -24,7 +29,7 @@ private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil)
         #expect(try rig.run() == ["1 (backfill)", "3 (backfill)", "2"])
         #expect(rig.mark.polledAt == start && rig.mark.oldest == start - week)
         #expect(try rig.run(after: week) == [])
-        #expect(rig.mark.passEndedAt == start + week)
+        #expect(rig.mark.reread == .done(at: start + week))
     }
 
     @Test func aPollFindsALateCommitAndARereadASilentEdit() throws {
@@ -61,6 +66,38 @@ private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil)
         #expect(try rig.run() == ["1 (backfill)", "2", "3"])
         #expect(rig.mark.batch == 3)
         #expect(try rig.run(after: week) == [])
+    }
+
+    /// The statements are those of 0.6.0, which could not tell whether order 1 had been rejected.
+    @Test func aFileOfTheFirstFormatKeepsItsOrders() throws {
+        let rig = try PollerRig(PollerRig.Shop(), orders: [order("1", placed: -week)])
+        try Database(store: rig.file.path).execute(
+            """
+            CREATE TABLE orders (
+                id TEXT PRIMARY KEY, digest INTEGER, dated INTEGER, seen INTEGER, placed INTEGER, batch INTEGER
+            ) WITHOUT ROWID;
+            CREATE TABLE progress (batch INTEGER, source INTEGER, id_rule INTEGER);
+            CREATE INDEX overridden ON orders (id) WHERE seen = -1;
+            INSERT INTO progress VALUES (1, 1, NULL);
+            INSERT INTO orders VALUES ('1', 5, \(start + 9), \(start), \(start - week), 1),
+                ('2', 5, \(start), \(start), \(start - day), 1), ('3', 0, \(start), -1, \(start - 100 * day), 1),
+                ('4', 5, \(start), \(start), \(start - 100 * day), 1);
+            PRAGMA user_version = 1
+            """)
+        let identity = try Database(store: rig.file.path).identity()
+        try rig.restart(at: #require(PullMark("1 \(identity) 1 \(start) \(start) 1 0 \(start) 0 0")))
+        #expect(try rig.run() == ["3 gone", "1 (backfill)", "2 gone"])
+        #expect(rig.dates[1] == start + 10)
+        #expect(try rig.run(after: week) == ["1"])
+    }
+
+    @Test func aRetryThatAKillHasLostIsMadeAgain() throws {
+        let rig = try PollerRig(PollerRig.Shop(), orders: [order("1", placed: day, modified: -day)])
+        #expect(try rig.run() + rig.run(after: day - 11 * minute) == [])
+        let stored = rig.mark
+        #expect(try rig.run(after: minute) == ["1"])
+        try rig.restart(at: stored)
+        #expect(try rig.run() == ["1"])
     }
 
     @Test func anEditedQueryKeepsItsCursorAndIsConfirmedLive() throws {
@@ -104,7 +141,8 @@ private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil)
 
     /// 700 of these orders fill a batch of 2 MiB.
     @Test func aPartThatFailsInItsSecondBatchLosesAndRepeatsNothing() throws {
-        let texts = (1_000..<1_800).map { "\($0) " + String(repeating: "x", count: 2_995) }
+        let padding = String(repeating: "x", count: 3_000 - order("1000 ").value.count)
+        let texts = (1_000..<1_800).map { "\($0) " + padding }
         let rig = try PollerRig(orders: texts.map { order($0) } + [order("1000 again")])
         let first = try rig.run()
         #expect(first.count == 700 && !rig.mark.hasHistory)
@@ -122,6 +160,10 @@ private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil)
         rig.source.orders[0] = order("1 corrected", modified: 0)
         #expect(try rig.run(after: minute) == ["1 corrected"])
         #expect(rig.dates == [start, start + minute])
+        #expect(
+            rig.problems == [
+                "rfmd cannot count 1 order of 'shop' (2): the record is too large for the topic's max.message.bytes"
+            ])
     }
 
     @Test func aRereadThatTimesOutRestsAndStopsNoPoll() throws {

@@ -45,8 +45,8 @@ import Webhooks
         #expect(orders.first?.placedAt == 86_400_000)
     }
 
-    @Test(arguments: [("04:45:14.900", "04:45:13"), ("02:30:01", "01:30:00"), ("23:00:01", "22:00:00")])
-    func aPollReachesBackOverTheStartOfSummerTime(since: String, sent: String) throws {
+    @Test(arguments: [("04:45:14.900", "03:45:13"), ("02:30:01", "01:30:00"), ("23:00:01", "22:00:00")])
+    func aPollReachesBackAnHour(since: String, sent: String) throws {
         let time = try #require(CivilTime.parse("2026-03-29T\(since)Z"))
         #expect(WooCommerceSource.modifiedAfter(time) == "2026-03-29T\(sent)")
     }
@@ -55,6 +55,7 @@ import Webhooks
         (401, "", "refuses the key"), (403, #"{"code":"x"}"#, "refuses the key"), (403, "<p>", "a firewall"),
         (301, "", "redirects to https://new.example:8443"), (404, "", "no WooCommerce API"), (429, "", "limits"),
         (503, "", "maintenance"), (500, "[]", "HTTP 500"), (200, "<p>[]", "a page"), (200, "[{}]", "a page"),
+        (200, "<script>a =\n[]\n</script>", "a page"), (200, #"x[{"id":1,"refunds":[]"#, "a page"),
     ])
     func aFailureIsExplained(status: Int, body: String, text: String) {
         let source = shop { _ in response(status, body, ["Location": "https://new.example:8443/?ck_1"]) }
@@ -100,7 +101,7 @@ import Webhooks
         #expect(try source.now() / 1_000_000 == 1_767_225)
         _ = try readAll(source)
         let first = scheme == "https" ? "Basic Y2tfMTpjc18y" : nil
-        #expect(requests.map { $0.headers.first?.value } == [first, nil, nil, nil])
+        #expect(requests.map { $0.headers.first { $0.name == "Authorization" }?.value } == [first, nil, nil, nil])
         #expect(requests.allSatisfy { $0.method == "GET" && !$0.url.contains("cs_2") })
     }
 }

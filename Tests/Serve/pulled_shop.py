@@ -32,6 +32,8 @@ class PulledShop(WooCommerce):
         self.input = {"topic": TOPIC, "format": "woocommerce", "trashed_orders": "remove"}
         self.pull = {"topic": TOPIC, "kind": "woocommerce", "url": self.url, "every": "1s"}
         self.pull |= self.write_key_files(self.key)
+        # The orders that rfmd cannot count yet.
+        self.missing: set[int] = set()
         # The totals that rfmd must have instead of the ledger's. None means that it must not know the person.
         self.exceptions: dict[str, tuple[int, int] | None] = {}
 
@@ -87,8 +89,8 @@ class PulledShop(WooCommerce):
         status, text = request(self.shop.ports["daemon"], "/health")
         return json.loads(text) if status else {}
 
-    def problem(self) -> str:
-        failures = (each for each in self.health().get("problems", []) if each["kind"] == "pull_failed")
+    def problem(self, kind: str = "pull_failed") -> str:
+        failures = (each for each in self.health().get("problems", []) if each["kind"] == kind)
         return "\n".join(f"{each['text']}: {each['remedy']}" for each in failures)
 
     def polled_at(self) -> float:
@@ -116,9 +118,9 @@ class PulledShop(WooCommerce):
         goal = self.rereads() + 2
         self.shop.wait_for("a whole reread", lambda: self.rereads() >= goal)
 
-    def await_problem(self, text: str, remedy: str = "") -> None:
+    def await_problem(self, text: str, remedy: str = "", kind: str = "pull_failed") -> None:
         seen = [""]
-        self.shop.wait_for(f"the problem {text!r}", lambda: seen.append(self.problem()) or text in seen[-1])
+        self.shop.wait_for(f"the problem {text!r}", lambda: seen.append(self.problem(kind)) or text in seen[-1])
         expect_words(seen[-1], f"'{TOPIC}'", remedy)
 
     def pass_time(self, seconds: int) -> None:
@@ -147,7 +149,7 @@ class PulledShop(WooCommerce):
             person = self.accounts.get(id, id)
             if pair != (0, 0) or person in self.exceptions:
                 found.setdefault(person, []).append(pair)
-        wanted = {person: [pair] for person, pair in (self.ledger() | self.exceptions).items() if pair}
+        wanted = {person: [pair] for person, pair in (self.ledger(self.missing) | self.exceptions).items() if pair}
         pairs = {person: (found.get(person), wanted.get(person)) for person in found | wanted}
         return {person: pair for person, pair in pairs.items() if pair[0] != pair[1]}
 

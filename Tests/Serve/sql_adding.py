@@ -4,6 +4,7 @@ import dataclasses
 import datetime
 import os
 import pty
+import re
 import shlex
 import subprocess
 
@@ -114,8 +115,30 @@ def test_add_points_out_slips_in_the_query(_shop: Shop, till: SQLTill) -> None:
         "does not read them: refunded, customer (did you mean 'customer_id'?).",
         "2 of the first 3 orders would be skipped", "Remove the query's LIMIT")
     query = till.query("id > (SELECT 0 LIMIT 1)", stage="state", amount="total + 0.001 * (card - 7)")
-    output = till.add(query=query + " -- LIMIT 100\n")
+    output = till.add("--yes", query + " -- LIMIT 100\n")
     expect_words(output, "round it")
     assert "LIMIT" not in output, output
     assert "its parameter" not in till.add(query=till.query(amount="totl"), status=1)
     expect_words(till.add(query=till.query(till.choose(postgres="sold > ?", mysql="sold > $1")), status=1), "is $1")
+
+
+@on_both_servers
+def test_add_shows_the_case_for_unknown_statuses(shop: Shop, till: SQLTill) -> None:
+    shipped = till.sell([1, 2, 2], days_ago=3, state="Shipped")
+    till.sell([3], days_ago=3, state="Cancelled")
+    till.sell([4], days_ago=3, state="On Hold")
+    shop.start()
+    output = till.add("--ids same", status=1)
+    expect_words(output, "3 of the first 5 orders would be rejected", "most orders would be rejected", "--yes")
+    case = re.search(r"CASE CONCAT.* END", output, re.S)[0].replace("COLUMN", "state")
+    output = till.add("--ids same", till.query(status=case))
+    cents = sum(receipt.cents for receipt in shipped)
+    expect_words(
+        output, "Fetched 5 orders", f"3 orders of 2 customers count: EUR {cents / 100:.2f} after refunds",
+        "1 order does not count: cancelled", "1 order does not count: unpaid")
+
+
+def test_add_says_how_postgres_rounds(shop: Shop) -> None:
+    with running(Postgres) as database:
+        till = SQLTill(shop, database)
+        expect_words(till.add(query=till.query(amount="ROUND(total::real, 2)"), status=1), "total::numeric")

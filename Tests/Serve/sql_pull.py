@@ -252,6 +252,68 @@ def test_changed_ids_with_other_times_stop_the_pull(_shop: Shop, till: SQLTill) 
 
 
 @on_both_servers
+def test_overlapping_ids_stop_the_pull(shop: Shop, till: SQLTill) -> None:
+    till.database.run(insertion([till.note(card, days_ago=101 - card) for card in range(1, 101)]))
+    till.start()
+    till.check()
+    written = till.written()
+    till.reload(query=till.query(order_id="id + 30"))
+    till.await_failure("have become other orders", "--old-orders drop")
+    expect(till.written(), written)
+    expect_words(shop.rfmd("resume --old-orders keep --yes", 1), "no answer to that")
+    # Another zone moves every order too, but is no reason to ask.
+    local = till.choose(postgres="CAST(sold AT TIME ZONE 'UTC' AS CHAR(19))", mysql="CAST(sold AS DATETIME)")
+    for zone in "UTC", "Asia/Tokyo":
+        reload_and_reread(till, query=till.query(occurred_at=local), zone=zone)
+    till.reload(query=till.query(occurred_at="sold - INTERVAL '3' DAY"), zone="UTC")
+    till.await_failure("have become other orders")
+    shop.rfmd("resume --old-orders drop --yes")
+    await_order_time(shop, 1, till.ledger[0].sold - 3 * DAY)
+    till.check()
+
+
+@on_both_servers
+def test_a_till_that_reuses_its_numbers_stops_the_pull(_shop: Shop, till: SQLTill) -> None:
+    till.database.run(insertion([till.note(card, days_ago=40 - card) for card in range(1, 31)]))
+    till.start()
+    till.check()
+    till.edit(till.ledger[5:6], sold=time.time())
+    till.check()
+    written = till.written()
+    till.database.run(f"DELETE FROM receipts; {insertion([Receipt(1_001, 99, 500, time.time(), time.time())])}")
+    till.await_failure("'1001', have become other orders")
+    expect(till.written(), written)
+
+
+@on_both_servers
+def test_a_post_dated_row_counts_when_its_time_has_come(shop: Shop, till: SQLTill) -> None:
+    """The query compares only the time of change, so no poll lists the row when it is due."""
+    shop.use_clock()
+    till.start(query=f"SELECT {select_list()} FROM receipts WHERE changed >= {till.database.parameter}")
+    till.check()
+    before = till.totals()
+    (invoice,) = till.sell([7], days_ago=-0.1)
+    till.edit([invoice])
+    shop.wait_for("the problem", lambda: f"1 order of '{TOPIC}' ({invoice.id}): the date is in the" in till.health())
+    till.database.run(f"UPDATE receipts SET changed = {literal(time.time() - 3 * DAY)} WHERE id = {invoice.id}")
+    till.await_totals(before)
+    shop.clock.skip(3 * HOUR)
+    till.await_totals(till.totals())
+    shop.wait_for("the end of the problem", lambda: "orders_not_counted" not in till.health())
+    expect(till.read_topic("rfm.dead-letters"), [])
+
+
+@on_both_servers
+def test_a_row_that_leaves_the_query_is_no_problem(shop: Shop, till: SQLTill) -> None:
+    (returned,) = till.sell([7], days_ago=30)
+    till.edit([returned], silently=True, cents=-500)
+    till.start()
+    shop.wait_for("the problem", lambda: "an amount of 0 or more" in till.health())
+    till.reload(query=till.query("total >= 0"))
+    shop.wait_for("the end of the problem", lambda: "orders_not_counted" not in till.health())
+
+
+@on_both_servers
 def test_the_manuals_query_repairs_doubled_orders(shop: Shop, till: SQLTill) -> None:
     manual = (Path(__file__).parents[2] / "docs/orders/sql.md").read_text()
     repair = manual.split("## Changing the order ids")[1].split("```")[1].removeprefix("sql")

@@ -49,6 +49,7 @@ import Testing
 
     @Test func aPullCountsOnceBesideWebhooksAndExports() throws { try run("woo_setup") }
     @Test func aPullSurvivesWooCommercesTrapsAndFaults() throws { try run("woo_pull") }
+    @Test func aPullCountsEachOrderOrNamesWhatIsMissing() throws { try run("woo_troubles") }
     @Test func aPullEqualsTheLedgerThroughKillsAndOutages() throws { try run("pulling") }
     @Test func aQueryEqualsTheLedgerOnBothDatabases() throws { try run("sql_pull", "sql_faults", "sql_adding") }
 

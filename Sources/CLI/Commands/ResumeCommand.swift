@@ -1,12 +1,14 @@
 // `rfmd resume` lets actions continue after rfmd has paused them because refusals or playbook entries may be lost. With
 // `--silence-is-real`, it instead declares that the sources that have gone quiet have nothing to deliver.
-// With `--clock-is-right`, it confirms a leap of the clock.
+// With `--clock-is-right`, it confirms a leap of the clock, and with `--old-orders` it answers a pull's question.
 import Config
 import Daemon
 import Folders
 import Intake
 import Offline
 import Options
+import Poller
+import Pull
 import Settings
 import TextIO
 import Threads
@@ -16,6 +18,7 @@ import Worker
 enum ResumeCommand {
     static func run(_ invocation: Invocation) throws {
         let configuration = try invocation.configuration()
+        if let answer = invocation.value("old-orders") { return try answerPulls(answer, configuration, invocation) }
         let confirmsClock = invocation.flags.contains("clock-is-right")
         if confirmsClock { try confirmClock(configuration.settings, invocation) }
         if invocation.flags.contains("silence-is-real") { return try acceptSilence(configuration, invocation) }
@@ -36,6 +39,30 @@ enum ResumeCommand {
         try invocation.confirm("Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
         try topic.write([published.pause.confirmation])
         printOut("Actions are resumed. Waiting customers enter their campaigns within an hour, outside quiet hours.\n")
+    }
+
+    private static func answerPulls(_ text: String, _ configuration: Configuration, _ invocation: Invocation) throws {
+        guard let answer = PullAnswer(rawValue: text) else {
+            throw invocation.usageError("--old-orders expects keep or drop")
+        }
+        let stopped = configuration.pulls.compactMap { plan in PullQuestion(plan).read().map { (plan, $0) } }
+        if stopped.isEmpty {
+            let folder = configuration.settings.snapshots.folder.value
+            return printOut("No pull waits for an answer, as far as this user can see in \(folder).\n")
+        }
+        for (plan, failure) in stopped {
+            printError(
+                "The pull of '\(plan.settings.topic.value)' has stopped, because \(ShellText.escaped(failure.text)).\n")
+            guard failure.answers.contains(answer) else {
+                throw invocation.failure("'\(text)' is no answer to that: \(failure.remedy)")
+            }
+            try invocation.confirm(
+                answer == .keep
+                    ? "Shall the known orders keep counting, beside those that the source has now?"
+                    : "Shall rfmd follow the source, and forget what it knew of these orders?")
+            try PullQuestion(plan).give(answer)
+            printOut("The pull continues.\n")
+        }
     }
 
     private static func confirmClock(_ settings: Settings, _ invocation: Invocation) throws {

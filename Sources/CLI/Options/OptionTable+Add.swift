@@ -1,6 +1,8 @@
 // The command that adds a source or a destination to the configuration.
 
 extension OptionTable {
+    static let rejectedOption = Option(
+        "yes", help: "add a source without asking, even if most of its orders would be rejected")
     static let keyFileOption = Option("key-file", "FILE", help: "read WooCommerce's consumer key from this file")
     static let anonymisedOption = Option(
         "anonymised", "keep|erase", help: "whether an order that WooCommerce has anonymised erases its customer")
@@ -32,6 +34,10 @@ extension OptionTable {
                 "secret-file", "FILE",
                 help: "read the signing secret, the API key or the consumer secret from this file"),
             keyFileOption, anonymisedOption,
+            Option(
+                "status", "NAME=MEANING",
+                help: "say whether a WooCommerce plugin's status means counts, gone or pending; may be repeated"),
+            rejectedOption,
             Option("query-file", "FILE", help: "read the SELECT from this file (for a SQL source)"),
             Option(
                 "ids", "same|own",

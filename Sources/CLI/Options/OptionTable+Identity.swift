@@ -15,11 +15,16 @@ extension OptionTable {
 
             Timers wait if the clock has leapt ahead by more than 30 days. If that much time has really passed, say so \
             with --clock-is-right.
+
+            A pull stops if many of its known orders vanish or become other orders. Answer with --old-orders, on the \
+            machine whose status shows that problem.
             """,
         options: [
             config,
             Option("clock-is-right", help: "confirm a leap of the clock, so that timers fire again"),
-            Option("silence-is-real", help: "declare that the quiet sources have no orders to deliver"), yes,
+            Option("silence-is-real", help: "declare that the quiet sources have no orders to deliver"),
+            Option("old-orders", "keep|drop", help: "whether the orders that a stopped pull has lost keep counting"),
+            yes,
         ])
 
     static let erase = CommandSpec(

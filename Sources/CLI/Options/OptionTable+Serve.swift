@@ -23,6 +23,6 @@ extension OptionTable {
             configOption(defaultText: defaultServeConfig),
             Option("rebuild", help: "accept a loss of state at this start, as 'rfmd run --rebuild' does"),
             keyFileOption, Option("secret-file", "FILE", help: "read WooCommerce's consumer secret from this file"),
-            anonymisedOption,
+            anonymisedOption, rejectedOption,
         ] + exportOptions, operands: "[FILE...|URL]", operandCount: 0...10_000)
 }

@@ -102,7 +102,7 @@ extension Configuration {
             return source.sales != nil && input?.isGeneral == false && input?.isTracker == false
         }
         options.mayLiveOnFiles = marksImports && !hasVendor && settings.pulls.isEmpty
-        options.coveredByPulls = topicsCoveredByPulls
+        (options.coveredByPulls, options.mappings) = (topicsCoveredByPulls, inputSources)
         // The two minutes cover a few failed attempts, or a restart.
         for pull in settings.pulls { options.pullPatience[pull.topic.value] = pull.every + 120_000 }
         return options

@@ -16,6 +16,8 @@ package struct PullPlan: Sendable {
     package let fingerprint: UInt64
     /// Identifies the input's own mapping. When it changes, the unchanged orders are written again too.
     package let mappingDigest: UInt64
+    /// The files of the pull have this path with their own endings.
+    package let fileStem: String
     /// Reads the secrets at each call, so a corrected file needs no reload. It does not connect.
     package let makeSource: @Sendable (Cancellation) throws(PullFailure) -> any PullSource
 }
@@ -73,8 +75,10 @@ extension Configuration {
             }
             let intake = settings.inputs.first { $0.topic.value == pull.topic.value }?.intake
             let digest = Digest(of: Array((intake?.mappingText ?? "").utf8)).low
-            return PullPlan(settings: pull, mapping: mapping, fingerprint: fingerprint(of: pull), mappingDigest: digest)
-            {
+            return PullPlan(
+                settings: pull, mapping: mapping, fingerprint: fingerprint(of: pull), mappingDigest: digest,
+                fileStem: fileStem(of: pull)
+            ) {
                 (cancellation) throws(PullFailure) -> any PullSource in
                 var problems: [DestinationProblem] = []
                 if let source = source(of: pull, cancellation, &problems), problems.isEmpty { return source }
@@ -134,6 +138,10 @@ extension Configuration {
             }
             return try PostgresReader(url: url, zone: zone.name, timeout: database.timeout, cancellation: cancellation)
         }
+    }
+
+    private func fileStem(of pull: PullSettings) -> String {
+        "\(settings.snapshots.folder.value)/.\(settings.kafka.group.percentEncoded)-pull-\(pull.topic.value.percentEncoded)"
     }
 
     /// Leaves a database's URL out, because it is a secret.

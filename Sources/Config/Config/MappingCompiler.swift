@@ -400,6 +400,7 @@ final class MappingCompiler {
             options.statuses = .init(counts: names("counts"), gone: names("gone"), pending: names("pending"))
             options.statuses.basket = names("basket")
             options.statuses.fallsThrough = written.fallsThrough
+            options.statuses.reportsUnlisted = written.reportsUnlisted
         }
         switch written.origin {
         case .at(let writtenPaths):

@@ -1,4 +1,4 @@
-// What the poller needs from a shop or a database. A source keeps no state on disk, never sleeps and never retries.
+// What the poller needs from a shop or a database. A source keeps no state on disk, and never waits to try again.
 
 /// One order as its source has it now.
 package struct PulledOrder {
@@ -10,9 +10,21 @@ package struct PulledOrder {
     package var modifiedAt: Int64?
     /// The record for the input. An unchanged order must always give the same bytes.
     package var value: [UInt8]
+    /// True if the source fails on this order. It then has no value, and `placedAt` is an estimate.
+    package private(set) var isUnreadable = false
+
+    /// The most unreadable orders that a pull skips. More of them mean that the source itself is broken.
+    package static let maxUnreadable = 20
+    /// The start of an id that rfmd has made up, because the source has given none.
+    package static let unnamedPrefix = "?"
 
     package init(id: String, placedAt: Int64?, modifiedAt: Int64?, value: [UInt8]) {
         (self.id, self.placedAt, self.modifiedAt, self.value) = (id, placedAt, modifiedAt, value)
+    }
+
+    package init(unreadable id: String, placedAbout placedAt: Int64?) {
+        self.init(id: id, placedAt: placedAt, modifiedAt: nil, value: [])
+        isUnreadable = true
     }
 }
 
@@ -22,6 +34,10 @@ package struct PullFailure: Error, Equatable, Sendable {
     package var remedy: String
     /// How long the source has asked rfmd to wait, in ms.
     package var retryAfter: Int64?
+    /// Whether one order, or the number of orders in the request, may be the cause.
+    package var mayConcernOneOrder = false
+    /// The answers with which a person can let the pull continue. If there are any, the failure is a question.
+    package var answers: [PullAnswer] = []
 
     package init(_ text: String, remedy: String, retryAfter: Int64? = nil) {
         (self.text, self.remedy, self.retryAfter) = (text, remedy, retryAfter)
@@ -35,6 +51,9 @@ package struct PullFailure: Error, Equatable, Sendable {
                 "return one row for each order, with GROUP BY, or with an order_id that includes the till and the day")
     }
 }
+
+/// What becomes of the known orders that a source has lost, or has replaced by others.
+package enum PullAnswer: String, CaseIterable, Sendable { case keep, drop }
 
 /// A system from which orders are fetched. One thread uses it, and every call has a time limit.
 package protocol PullSource: AnyObject {

@@ -30,7 +30,7 @@ enum PullOverlap {
     /// Returns nil if the orders are older than all that the pull has read.
     static func advice(onOrdersUntil latest: Int64, _ mark: PullMark?) -> String? {
         guard let mark, mark.hasHistory else { return "Wait until it has fetched the history" }
-        if mark.oldest == 0 || latest < mark.oldest { return nil }
-        return "Import only orders from before \(CivilTime.text(mark.oldest))"
+        guard let oldest = mark.oldest, latest >= oldest else { return nil }
+        return "Import only orders from before \(CivilTime.text(oldest))"
     }
 }

@@ -1,11 +1,33 @@
-// Maps a fetched order before it is written. A source still has the orders of erased people, and these must not be stored
-// in the input again.
+// Maps and decodes a fetched order before it is written, as the intake and a shard will. That shows whether the order
+// counts. A source also still has the orders of erased people, and these must not be stored in the input again.
+import Codec
 import Config
 import Intake
+import Model
+import Pull
+import Reporting
+import Settings
+import TextIO
 import Worker
+
+/// What becomes of one reading of an order.
+struct Verdict {
+    var standing: OrderStanding
+    /// The amount after refunds, in minor units of the base currency.
+    var net: Int64 = 0
+    /// Why an order that will be retried does not count. It holds nothing about the customer.
+    var reason: String?
+    /// When to look for the order again, if no poll has brought it by then.
+    var due: Int64?
+    /// False if the input has no use for the record.
+    var needsRecord = true
+    /// The digests of the buyer's ids.
+    var buyer: [UInt64] = []
+}
 
 final class OrderProbe {
     private let mapper: RecordMapper
+    private let decoder: RecordDecoder
     private let input: String
     private let configuration: Configuration
     private var erased: ErasedTopic
@@ -13,6 +35,12 @@ final class OrderProbe {
     init(_ mapping: SourceMapping, _ configuration: Configuration) {
         (input, self.configuration) = (mapping.topic, configuration)
         mapper = RecordMapper(mapping, owners: UnknownOwners())
+        let (version, events) = (configuration.version, Configuration.eventsTopic(configuration.settings))
+        guard let native = version.mappings.first(where: { $0.topic == events }) else {
+            preconditionFailure("a configuration with a pull has the intake's topic")
+        }
+        decoder = RecordDecoder(
+            native, money: version.money, schema: configuration.settings.schema, contact: version.contact)
         erased = ErasedTopic(configuration.outputs.erased)
     }
 
@@ -22,32 +50,71 @@ final class OrderProbe {
             identity: configuration.identity, erasure: configuration.erasure, erased: erased.list)
     }
 
-    func isRejected(_ value: [UInt8], readAt: Int64) -> Bool {
-        map(value, readAt: readAt) { outcome -> Bool in
-            guard case .rejected = outcome else { return false }
-            // This mapper knows no owners. The intake must get every anonymised order of a history, to spare it.
-            return !mapper.hasReadErasure
-        }
-    }
-
-    func mayBeErased(_ value: [UInt8], readAt: Int64) -> Bool {
-        if erased.list.isEmpty { return false }
-        return map(value, readAt: readAt) { outcome -> Bool in
+    /// Returns nil if the order may be that of an erased person. `now` is the time that its record would get.
+    func judge(_ order: PulledOrder, now: Int64) -> Verdict? {
+        // The mapper borrows the value.
+        order.value.withUnsafeBytes { value in
+            var record = SourceRecord(topic: input, partition: 0, offset: 0, timestamp: now, key: nil, value: value)
+            record.latestEventTime = now + configuration.version.maxFuture
+            let outcome = mapper.read(record)
+            if mayBeErased(outcome) { return nil }
             switch outcome {
-            case .skipped(.erased): return true
-            // The mapper skips these before it looks at the customer, and they count for nothing.
-            case .skipped(.skipRule), .skipped(.test), .skipped(.noMatchingRule): return true
-            case .events, .skipped, .rejected, .waiting: return mapper.hasOrderFromBeforeErasure()
+            case .events: return judgeEvents(now: now)
+            case .skipped(.pending): return unpaid
+            case .skipped(.anonymousCustomer): return Verdict(standing: .withoutCustomer)
+            case .skipped, .waiting: return Verdict(standing: .skipped)
+            case .rejected(let rejection):
+                // This mapper knows no owners. The intake must get every anonymised order of a history, to spare it.
+                let needsOwner = mapper.hasReadErasure || rejection.unknownOrder != nil
+                return needsOwner ? Verdict(standing: .withoutCustomer) : Self.verdict(rejection)
             }
         }
     }
 
-    /// The mapper borrows the value, so only `body` may ask it about the record.
-    private func map<Answer>(_ value: [UInt8], readAt: Int64, _ body: (RecordMapper.Outcome) -> Answer) -> Answer {
-        value.withUnsafeBytes { value in
-            let record = SourceRecord(topic: input, partition: 0, offset: 0, timestamp: readAt, key: nil, value: value)
-            return body(mapper.read(record))
+    private func mayBeErased(_ outcome: RecordMapper.Outcome) -> Bool {
+        if erased.list.isEmpty { return false }
+        switch outcome {
+        case .skipped(.erased): return true
+        // The mapper skips these before it looks at the customer, and they count for nothing.
+        case .skipped(.skipRule), .skipped(.test), .skipped(.noMatchingRule): return true
+        case .events, .skipped, .rejected, .waiting: return mapper.hasOrderFromBeforeErasure()
         }
+    }
+
+    private var unpaid: Verdict { Verdict(standing: mapper.guessedStatus == nil ? .unpaid : .unconfirmed) }
+
+    private func judgeEvents(now: Int64) -> Verdict {
+        guard let event = mapper.events.first(where: { $0.kind == .order || $0.kind == .purchase }) else {
+            return Verdict(standing: .skipped)
+        }
+        var state: OrderState?
+        switch decoder.decode(event.json) {
+        case .rejected(let rejection): return Self.verdict(rejection)
+        case .event: state = event.kind == .order ? decoder.orderState.pointee : OrderState(isVoided: false)
+        case .pendingOrder, .skipped: break
+        }
+        let latest = max(event.occurredAt, (state?.updatedAt ?? 0) - RecordApplier.clockTolerance)
+        if case let due = latest - configuration.version.maxFuture, due > now {
+            // Its record would only be rejected. An opt-out in it must not wait, however.
+            return Verdict(
+                standing: .early, reason: "the date is in the future", due: due, needsRecord: !mapper.refusals.isEmpty)
+        }
+        guard let state else { return unpaid }
+        var returned = state.returned ?? 0
+        if decoder.event.pointee.isForeignCurrency {
+            returned = decoder.paid.pointee.rate.toBase(returned, places: configuration.version.money.exponent)
+        }
+        let net = (decoder.event.pointee.amount ?? 0) - returned
+        if state.isVoided || returned > 0 && net <= 0 { return Verdict(standing: .cancelled) }
+        let ids = [Array(event.customer)] + (configuration.identity == nil ? [] : event.also)
+        return Verdict(standing: .counts, net: net, buyer: ids.map { Digest(of: $0).low })
+    }
+
+    /// A rejection's own words are used only where they cannot quote a customer's data.
+    private static func verdict(_ rejection: Rejection) -> Verdict {
+        let isHarmless = rejection.unknownStatus != nil || [.unknownCurrency, .noOrder].contains(rejection.reason)
+        let reason = isHarmless ? rejection.message : Rejection(rejection.reason, field: rejection.field).message
+        return Verdict(standing: .rejected, reason: ShellText.escaped(reason))
     }
 }
 

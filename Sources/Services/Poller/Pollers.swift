@@ -32,7 +32,10 @@ package final class Pollers: Sendable {
         let former = statuses.withLock { $0 }
         let started = configuration.pulls.map { plan in
             let status = PullStatus(topic: plan.settings.topic.value)
-            status.ordersRead = former.first { $0.topic == status.topic }?.ordersRead ?? 0
+            if let earlier = former.first(where: { $0.topic == status.topic }) {
+                (status.ordersRead, status.tally) = (earlier.ordersRead, earlier.tally)
+                status.problems = earlier.problems.filter { $0.kind == .ordersNotCounted }
+            }
             SystemThread.detached("poller") { self.run(plan, configuration, status) }
             return status
         }
@@ -50,7 +53,7 @@ package final class Pollers: Sendable {
         activeStatuses.map { status in
             let polledAt = ports.exchange.adopted(of: status.topic)?.polledAt
             return PullProgress(
-                topic: status.topic, ordersRead: status.ordersRead, polledAt: polledAt == 0 ? nil : polledAt)
+                topic: status.topic, ordersRead: status.ordersRead, polledAt: polledAt, tally: status.tally)
         }
     }
 

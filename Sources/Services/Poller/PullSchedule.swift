@@ -7,7 +7,7 @@ struct PullSchedule {
     private static let longestRetryAfter: Int64 = 3_600_000
 
     private(set) var dueAt = Int64.min
-    /// The failure to show. A single one is no problem, unless the source has asked rfmd to wait.
+    /// The failure to show. A single one is no problem, unless it is a question, or the source has asked rfmd to wait.
     private(set) var problem: PullFailure?
     private var backoff: Int64 = 0
 
@@ -18,7 +18,7 @@ struct PullSchedule {
     mutating func succeed() { (backoff, problem) = (0, nil) }
 
     mutating func fail(_ failure: PullFailure, at now: Int64, every: Int64) {
-        if isFailing || failure.retryAfter != nil { problem = failure }
+        if isFailing || failure.retryAfter != nil || !failure.answers.isEmpty { problem = failure }
         backoff = isFailing ? min(2 * backoff, Self.longestBackoff) : min(every, Self.firstBackoff)
         postpone(until: now + backoff)
     }

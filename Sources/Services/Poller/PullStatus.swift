@@ -7,7 +7,7 @@ final class PullStatus: Sendable {
     let topic: String
     /// It stops the thread, and ends the request or the query that the thread is waiting for.
     let cancellation = Cancellation()
-    private let state = Mutex((ordersRead: Int64(0), problems: [HealthProblem]()))
+    private let state = Mutex((ordersRead: Int64(0), problems: [HealthProblem](), tally: PullTally()))
 
     init(topic: String) { self.topic = topic }
 
@@ -17,6 +17,11 @@ final class PullStatus: Sendable {
     var ordersRead: Int64 {
         get { state.withLock { $0.ordersRead } }
         set { state.withLock { $0.ordersRead = newValue } }
+    }
+
+    var tally: PullTally {
+        get { state.withLock { $0.tally } }
+        set { state.withLock { $0.tally = newValue } }
     }
 
     var problems: [HealthProblem] {

@@ -5,6 +5,7 @@ import Disk
 import Intake
 import Model
 import Pull
+import Reporting
 import SQLite
 import Settings
 import Telemetry
@@ -18,13 +19,18 @@ final class PullWriter {
     private static let overheadBytes = 1_024
 
     let source: any PullSource
+    let store: PulledOrderStore
+    let historyGuard: HistoryGuard
     var mark: PullMark
-    private let findsDeletions: Bool
+    /// Whether an order's standing may have changed since this was last reset.
+    var hasChanges = true
+    /// It is set while a history is being read.
+    var buyers: BuyerCount?
+    private let every: Int64
     private let ports: PollerPorts
     private let session: Int
     private let input: TopicPartition
     private let maxRecordBytes: Int
-    private let store: PulledOrderStore
     private let probe: OrderProbe
     private let producer: any PlainSink
     private let reader: any TopicReader
@@ -35,22 +41,20 @@ final class PullWriter {
     init?(
         _ plan: PullPlan, _ configuration: Configuration, _ ports: PollerPorts, session: Int, cancellation: Cancellation
     ) throws(PullFailure) {
-        let (settings, topic) = (configuration.settings, plan.settings.topic.value)
-        let path =
-            "\(settings.snapshots.folder.value)/.\(settings.kafka.group.percentEncoded)-pull-\(topic.percentEncoded)"
+        let (path, topic) = (plan.fileStem, plan.settings.topic.value)
         let lock: FileLock
         do { lock = try FileLock("\(path).lock") } catch {
             guard case .cannotOpen(let reason) = error else { return nil }
             throw PullFailure(DatabaseFailure(text: "\(path).lock: \(reason)"))
         }
         let source = try plan.makeSource(cancellation)
-        let findsDeletions = source is any DeletingSource
         let store = try onDisk(PulledOrderStore("\(path).db", lock: lock))
         let stored = ports.exchange.latest(of: topic) ?? PullMark()
         // A session that has just ended has no mark, which must not be taken for a recount.
         guard ports.exchange.session == session else { return nil }
         mark = stored
-        (self.source, self.findsDeletions, self.store) = (source, findsDeletions, store)
+        (self.source, self.store, every) = (source, store, plan.settings.every)
+        historyGuard = HistoryGuard(store: store, source: source, question: PullQuestion(plan))
         (self.ports, self.session) = (ports, session)
         input = TopicPartition(topic: topic, partition: 0)
         probe = OrderProbe(plan.mapping, configuration)
@@ -61,10 +65,12 @@ final class PullWriter {
         brokers.expect(maxRecordBytes: maxRecordBytes, maxBatchBytes: maxRecordBytes)
         producer = try inLog(brokers.producer(name: "pull"))
         reader = try inLog(ports.brokers.reader("pull"))
-        try checkIDs(plan)
+        let (zone, limits) = ((source as? SQLSource)?.zone.name, configuration.settings.limits)
+        try checkIDs(plan, zone: zone)
+        let limitsDigest = Int64(limits.customersPerShard ?? 0) << 32 ^ Int64(limits.bytesPerShard ?? 0)
         mark = try onDisk(
             store.resume(
-                at: stored, source: plan.fingerprint, mapping: plan.mappingDigest, findsDeletions: findsDeletions))
+                at: stored, plan, limits: limitsDigest, zone: zone, findsDeletions: source is any DeletingSource))
     }
 
     deinit {
@@ -72,12 +78,12 @@ final class PullWriter {
         reader.close()
     }
 
-    private func checkIDs(_ plan: PullPlan) throws(PullFailure) {
+    private func checkIDs(_ plan: PullPlan, zone: String?) throws(PullFailure) {
         try store.checkIDs(of: plan.mapping, isRecounted: mark == PullMark())
-        if findsDeletions { return }
+        if source is any DeletingSource { return }
         try inLog(probe.refreshErasures(reader))
-        try store.checkIDs(of: source, fingerprint: plan.fingerprint) {
-            !probe.mayBeErased($0.value, readAt: ports.clock.now())
+        try historyGuard.checkQuery(fingerprint: plan.fingerprint, zone: zone) {
+            probe.judge($0, now: ports.clock.now()) != nil
         }
     }
 
@@ -86,13 +92,6 @@ final class PullWriter {
     func offerMark() throws(PullFailure) {
         reader.serveCallbacks()
         ports.exchange.offer(mark, of: input.topic, after: try endOffset(), session: session)
-    }
-
-    func forgetDigests() throws(PullFailure) { try onDisk(store.forgetDigests(afterBatch: 0)) }
-
-    /// Returns the next order that the running reread has not come across.
-    func missingOrder(after id: String) throws(PullFailure) -> PulledOrderStore.Order? {
-        try onDisk(store.firstOrder(after: id, unseenSince: mark.passBeganAt))
     }
 
     /// Notes the orders that webhooks have overridden. Pass the result to the next call, which continues from there.
@@ -108,8 +107,9 @@ final class PullWriter {
         return webhooks
     }
 
-    func overriddenOrders(limit: Int64) throws(PullFailure) -> [PulledOrderStore.Order] {
-        try onDisk(store.overriddenOrders(limit: limit))
+    /// When to request an order again on which the source has failed. One without an id needs a whole reread.
+    func retryTime(of id: String) -> Int64 {
+        ports.clock.unconfirmedNow() + every * (id.hasPrefix(PulledOrder.unnamedPrefix) ? 60 : 5)
     }
 
     /// Writes one batch, and returns the number of records. The file is committed first. Otherwise an edit that is
@@ -118,8 +118,16 @@ final class PullWriter {
         try inLog(probe.refreshErasures(reader))
         var records: [Record] = []
         try store.database.transaction(failingWith: PullFailure.init) { () throws(PullFailure) in
-            for order in orders {
-                if let record = try note(order, reading) { records.append(record) }
+            let batch = try orders.map { (order) throws(PullFailure) in (order, try onDisk(store.row(of: order.id))) }
+            try historyGuard.check(batch, passBeganAt: reading.purpose == .poll ? nil : mark.pass?.beganAt)
+            var ids: Set<String> = []
+            for (order, earlier) in batch {
+                let row = ids.insert(order.id).inserted ? earlier : try onDisk(store.row(of: order.id))
+                if order.isUnreadable {
+                    try skip(order, row, reading)
+                } else if let record = try note(order, row, reading) {
+                    records.append(record)
+                }
             }
             if !records.isEmpty { try onDisk(store.save(batch: mark.batch + 1)) }
         }
@@ -131,45 +139,78 @@ final class PullWriter {
         return records.count
     }
 
-    /// Notes an order in the file, and returns its record if it must be written.
-    private func note(_ order: PulledOrder, _ reading: Reading) throws(PullFailure) -> Record? {
-        if let placedAt = order.placedAt, (1...Limits.latestTime).contains(placedAt) {
-            mark.oldest = mark.oldest == 0 ? placedAt : min(mark.oldest, placedAt)
+    /// A shop's clock is known only to the second, so a reading's own time may precede the start of its pass.
+    private func sighting(_ reading: Reading) -> Int64 { max(reading.time, mark.pass?.beganAt ?? .min) }
+
+    private func skip(_ order: PulledOrder, _ row: PulledOrderStore.Row?, _ reading: Reading) throws(PullFailure) {
+        if row?.standing != .unreadable || row?.state == .kept {
+            if try onDisk(store.count { $0 == .unreadable }) >= PulledOrder.maxUnreadable { throw .tooManyUnreadable }
+            ports.logger.warning(
+                .pullOrderSkipped, "the shop fails on an order", [("topic", input.topic), ("order", order.id)])
+            hasChanges = true
         }
-        let row = try onDisk(store.row(of: order.id))
-        let digest = Int64(bitPattern: Digest(of: order.value).low)
-        // A shop's sightings reveal the orders that are missing, and a query's reveal the ids that it repeats.
-        let seen = reading.purpose == .removal ? .max : findsDeletions ? reading.time : reading.id
-        if row?.digest == digest {
-            try onDisk(store.save(seen: seen, of: order.id))
-            return nil
-        }
-        if row?.seen == reading.id { throw .repeated(order.id) }
-        // The reread that confirms this history writes the order, and one dead letter is enough.
-        if reading.purpose == .history && mark.passEndedAt == 0 && row != nil,
-            probe.isRejected(order.value, readAt: reading.time)
-        {
-            return nil
-        }
-        let treatment = reading.treatment(of: order, row, cursor: mark.cursor)
-        guard treatment != .leftToPoll, mayWrite(order, reading) else {
-            if findsDeletions { try onDisk(store.save(seen: seen, of: order.id)) }
-            return nil
-        }
-        let dates = reading.dates(of: order, row)
-        let newRow = PulledOrderStore.Row(digest: digest, dated: dates.dated, seen: seen)
-        try onDisk(store.save(newRow, of: order.id, placedAt: order.placedAt, batch: mark.batch + 1))
-        return (order.value, dates.header, treatment == .backfill, reading.isReread(of: order, mark))
+        let verdict = Verdict(
+            standing: .unreadable, reason: "the shop answers with an error", due: retryTime(of: order.id))
+        let newRow = PulledOrderStore.Row(
+            state: .stale, digest: row?.digest ?? 0, dated: row?.dated ?? 0, placedAt: row?.placedAt ?? order.placedAt,
+            standing: verdict.standing, reading: 0)
+        try onDisk(store.save(newRow, verdict, of: order.id, seen: sighting(reading), batch: nil))
     }
 
-    private func mayWrite(_ order: PulledOrder, _ reading: Reading) -> Bool {
-        if reading.purpose == .removal { return true }
-        if order.value.count > maxRecordBytes - Self.overheadBytes {
-            ports.logger.warning(
-                .pullOrderSkipped, "an order is too large", [("topic", input.topic), ("order", order.id)])
-            return false
+    /// Notes an order in the file, and returns its record if it must be written.
+    private func note(_ order: PulledOrder, _ row: PulledOrderStore.Row?, _ reading: Reading) throws(PullFailure)
+        -> Record?
+    {
+        if let placedAt = order.placedAt, (1...Limits.latestTime).contains(placedAt) {
+            mark.oldest = min(mark.oldest ?? placedAt, placedAt)
         }
-        return !probe.mayBeErased(order.value, readAt: reading.time)
+        let digest = Int64(bitPattern: Digest(of: order.value).low)
+        if row?.digest != digest && row?.reading == reading.id { throw .repeated(order.id) }
+        let isUnchanged = row?.digest == digest && row?.isUpToDate == true
+        if isUnchanged && row?.standing.isRetried == false {
+            if let buyers { buyers.add(judge(order, reading).buyer) }
+            try onDisk(store.save(seen: sighting(reading), reading: reading.id, of: order.id))
+            return nil
+        }
+        var verdict = judge(order, reading)
+        buyers?.add(verdict.buyer)
+        let treatment = reading.treatment(of: order, row, verdict, mark)
+        if treatment == .leftToPoll && verdict.standing != .early {
+            try onDisk(store.save(seen: sighting(reading), reading: nil, of: order.id))
+            return nil
+        }
+        var state: PulledOrderStore.State = reading.purpose == .removal ? .removed : .current
+        if treatment == .backfillForNow { state = .stale }
+        if isUnchanged && verdict.standing.isRetried {
+            // A retry that fails again would only repeat its dead letter.
+            verdict.needsRecord = false
+        } else if verdict.standing == .rejected && reading.purpose == .history && mark.reread == .owed && row != nil {
+            // The reread that confirms this history writes the order, and one dead letter is enough.
+            (verdict.needsRecord, state) = (false, .stale)
+        }
+        let dates = reading.dates(of: order, row)
+        let newRow = PulledOrderStore.Row(
+            state: state, digest: digest, dated: verdict.needsRecord ? dates.dated : row?.dated ?? 0,
+            placedAt: order.placedAt,
+            standing: verdict.standing, reading: reading.id)
+        try onDisk(
+            store.save(
+                newRow, verdict, of: order.id, seen: sighting(reading),
+                batch: verdict.needsRecord ? mark.batch + 1 : nil))
+        hasChanges = hasChanges || !isUnchanged || verdict.standing != row?.standing
+        return verdict.needsRecord
+            ? (order.value, dates.header, treatment != .live, reading.isReread(of: order, mark)) : nil
+    }
+
+    private func judge(_ order: PulledOrder, _ reading: Reading) -> Verdict {
+        if reading.purpose == .removal { return Verdict(standing: .cancelled) }
+        guard let verdict = probe.judge(order, now: ports.clock.unconfirmedNow()) else {
+            return Verdict(standing: .skipped, needsRecord: false)
+        }
+        if order.value.count <= maxRecordBytes - Self.overheadBytes { return verdict }
+        return Verdict(
+            standing: .rejected, reason: "the record is too large for the topic's max.message.bytes", needsRecord: false
+        )
     }
 
     private func send(_ record: Record) throws(TransportFailure) {

@@ -1,29 +1,71 @@
-// Remembers what was last written of each order, so that only changes are written. The file is disposable: without it,
-// every order is written once more, and still counts once.
+// Remembers what was last written of each order and whether it counts, so that only changes and retries are written.
+// The file is disposable: without it, every order is written once more, and still counts once.
+import Config
 import Disk
 import Glibc
 import Intake
+import Pull
+import Reporting
 import SQLite
 
 final class PulledOrderStore {
     typealias Order = (id: String, placedAt: Int64?)
 
-    struct Row {
-        /// The digest of the latest record, or 0 if the order must be written again.
-        var digest: Int64
-        /// The update time that rfmd got with that record.
-        var dated: Int64
-        /// Identifies the latest read that had the order. It is `Int64.max` once the order is removed, and -1 while
-        /// a webhook overrides it.
-        var seen: Int64
+    /// How the input relates to an order. The file holds these names.
+    enum State: String {
+        /// The input has all that it needs of the reading with the row's digest.
+        case current
+        /// The order must be written again, even if it is unchanged.
+        case stale
+        /// A webhook about the trash has overridden the fetched order.
+        case overridden
+        /// The shop has deleted the order, and the input has the record that removes it.
+        case removed
+        /// The source no longer has the order, and it stays as it is.
+        case kept
     }
 
-    private static let schema = """
+    struct Row {
+        var state: State
+        var digest: Int64
+        /// The update time that rfmd got with the latest record.
+        var dated: Int64
+        var placedAt: Int64?
+        var standing: OrderStanding
+        /// The latest reading that had the order with this digest.
+        var reading: Int64
+
+        var isUpToDate: Bool { state == .current || state == .removed }
+        var mayCount: Bool { standing == .counts || standing == .unjudged }
+    }
+
+    // Conditions on a row.
+    static let isNamed = "id NOT LIKE '\(PulledOrder.unnamedPrefix)%'"
+    static let isInSource = "state NOT IN ('removed', 'kept')"
+    private static let mayCount = "standing IN ('counts', 'unjudged')"
+
+    private static let firstSchema = """
         CREATE TABLE orders (
             id TEXT PRIMARY KEY, digest INTEGER, dated INTEGER, seen INTEGER, placed INTEGER, batch INTEGER
         ) WITHOUT ROWID;
         CREATE TABLE progress (batch INTEGER, source INTEGER, id_rule INTEGER);
         INSERT INTO progress VALUES (0, 0, 0);
+        """
+
+    /// In the first schema, `seen` was -1 for an overridden order, and the greatest number for a removed one.
+    private static let secondSchema = """
+        ALTER TABLE orders ADD state TEXT DEFAULT 'stale';
+        ALTER TABLE orders ADD standing TEXT DEFAULT 'unjudged';
+        ALTER TABLE orders ADD net INTEGER DEFAULT 0;
+        ALTER TABLE orders ADD reason TEXT;
+        ALTER TABLE orders ADD due INTEGER;
+        ALTER TABLE orders ADD reading INTEGER DEFAULT 0;
+        ALTER TABLE progress ADD zone TEXT;
+        UPDATE orders SET state = 'overridden', due = dated WHERE seen = -1;
+        UPDATE orders SET state = 'removed', standing = 'cancelled' WHERE seen = \(Int64.max);
+        DROP INDEX IF EXISTS overridden;
+        UPDATE orders SET seen = 0;
+        CREATE INDEX due ON orders (due) WHERE due IS NOT NULL;
         """
 
     let database: Database
@@ -50,9 +92,11 @@ final class PulledOrderStore {
     private static func open(_ path: String) throws(DatabaseFailure) -> Database {
         let database = try Database(store: path, isPrivate: true)
         try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA cache_size = -8192")
-        try database.prepareSchema(schema, version: 1, purpose: "digests of the fetched orders")
-        // Every poll looks for these few rows.
-        try database.execute("CREATE INDEX IF NOT EXISTS overridden ON orders (id) WHERE seen = -1")
+        let purpose = "digests of the fetched orders"
+        try database.prepareSchema(firstSchema, version: 1, newest: 2, purpose: purpose)
+        // With another identity, the file counts as lost, so a reread judges all of its orders.
+        let identity = "PRAGMA application_id = \(Int32.random(in: 1 ... .max))"
+        try database.prepareSchema(secondSchema + identity, version: 2, purpose: purpose)
         return database
     }
 
@@ -60,8 +104,12 @@ final class PulledOrderStore {
         for suffix in ["", "-wal", "-shm"] { unlink(path + suffix) }
     }
 
+    // MARK: The file and the mark
+
     /// Forgets the digests of the records that `stored` does not cover, and returns the mark with which to continue.
-    func resume(at stored: PullMark, source: UInt64, mapping: UInt64, findsDeletions: Bool) throws(DatabaseFailure)
+    /// `limits` identifies the shards' limits, which may have made them reject any order.
+    func resume(at stored: PullMark, _ plan: PullPlan, limits: Int64, zone: String?, findsDeletions: Bool)
+        throws(DatabaseFailure)
         -> PullMark
     {
         try database.transaction { () throws(DatabaseFailure) in
@@ -70,65 +118,147 @@ final class PulledOrderStore {
             // The numbers never fall, or an old copy of the file would reuse those that a backup has.
             mark.batch = max(batch, stored.batch)
             // Another mapping needs the history again, including the unchanged orders, as if the file were lost.
-            (mark.source, mark.file) = (source ^ mapping, try database.identity() ^ Int64(bitPattern: mapping))
+            mark.source = plan.fingerprint ^ plan.mappingDigest
+            mark.file = try database.identity() ^ Int64(bitPattern: plan.mappingDigest) ^ limits
             if mark.file != stored.file || batch < stored.batch {
                 try forgetDigests(afterBatch: 0)
-                (mark.passBeganAt, mark.passEndedAt, mark.position) = (0, 0, nil)
+                (mark.pass, mark.reread) = (nil, .owed)
             } else if batch > stored.batch {
                 try forgetDigests(afterBatch: stored.batch)
+                // No poll may list the orders of a lost retry again.
+                try database.run(
+                    "UPDATE orders SET due = dated WHERE batch > ? AND state = 'stale'", .number(stored.batch))
             }
             if mark.source != stored.source { mark.restartHistory() }
-            let fingerprint = Int64(bitPattern: source)
-            // Another shop would say of this shop's orders that they do not exist.
-            if findsDeletions, try database.number("SELECT source FROM progress") != fingerprint {
-                try database.execute("DELETE FROM orders")
+            if findsDeletions {
+                try database.execute("CREATE INDEX IF NOT EXISTS placed ON orders (placed)")
+                // Another shop would say of this shop's orders that they do not exist.
+                if try formerSource()?.fingerprint != plan.fingerprint { try keepOrders(unseenSince: .max) }
             }
-            try database.run("UPDATE progress SET batch = ?, source = ?", .number(mark.batch), .number(fingerprint))
+            try database.run(
+                "UPDATE progress SET batch = ?, source = ?, zone = ?", .number(mark.batch),
+                .number(Int64(bitPattern: plan.fingerprint)), .text(zone ?? ""))
             return mark
         }
     }
 
-    func forgetDigests(afterBatch batch: Int64) throws(DatabaseFailure) {
-        try database.run("UPDATE orders SET digest = 0, seen = 0 WHERE batch > ?", .number(batch))
-    }
-
-    func row(of id: String) throws(DatabaseFailure) -> Row? {
-        try database.rows("SELECT digest, dated, seen FROM orders WHERE id = ?", .text(id)) {
-            Row(digest: $0.number(0), dated: $0.number(1), seen: $0.number(2))
+    /// Returns nil if the file has no orders.
+    func formerSource() throws(DatabaseFailure) -> (fingerprint: UInt64, zone: String?)? {
+        try database.rows("SELECT source, zone FROM progress, orders LIMIT 1") {
+            (UInt64(bitPattern: $0.number(0)), $0.nonEmptyText(1))
         }.first
     }
 
-    func save(_ row: Row, of id: String, placedAt: Int64?, batch: Int64) throws(DatabaseFailure) {
+    func forgetDigests(afterBatch batch: Int64) throws(DatabaseFailure) {
         try database.run(
-            "REPLACE INTO orders VALUES (?, ?, ?, ?, ?, ?)", .text(id), .number(row.digest), .number(row.dated),
-            .number(row.seen), placedAt.map { .number($0) } ?? Database.Value.none, .number(batch))
-    }
-
-    func save(seen: Int64, of id: String) throws(DatabaseFailure) {
-        try database.run("UPDATE orders SET seen = ? WHERE id = ?", .number(seen), .text(id))
+            "UPDATE orders SET state = 'stale', seen = 0 WHERE batch > ? AND state IN ('current', 'removed')",
+            .number(batch))
     }
 
     func save(batch: Int64) throws(DatabaseFailure) {
         try database.run("UPDATE progress SET batch = ?", .number(batch))
     }
 
+    // MARK: One order
+
+    func row(of id: String) throws(DatabaseFailure) -> Row? {
+        try database.rows("SELECT state, digest, dated, placed, standing, reading FROM orders WHERE id = ?", .text(id))
+        {
+            Row(
+                state: State(rawValue: $0.text(0)) ?? .stale, digest: $0.number(1), dated: $0.number(2),
+                placedAt: $0.isNull(3) ? nil : $0.number(3), standing: OrderStanding(rawValue: $0.text(4)) ?? .unjudged,
+                reading: $0.number(5))
+        }.first
+    }
+
+    /// `batch` is the one that has the order's record, or nil if this reading writes none.
+    func save(_ row: Row, _ verdict: Verdict, of id: String, seen: Int64, batch: Int64?) throws(DatabaseFailure) {
+        try database.run(
+            "REPLACE INTO orders (id, state, digest, dated, placed, reading, seen, standing, net, reason, due, batch) "
+                + "VALUES (?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(?, (SELECT batch FROM orders WHERE id = ?1), 0))",
+            .text(id), .text(row.state.rawValue), .number(row.digest), .number(row.dated), .optional(row.placedAt),
+            .number(row.reading), .number(seen), .text(row.standing.rawValue), .number(verdict.net),
+            verdict.reason.map { .text($0) } ?? Database.Value.none, .optional(verdict.due), .optional(batch))
+    }
+
+    func save(seen: Int64, reading: Int64?, of id: String) throws(DatabaseFailure) {
+        try database.run(
+            "UPDATE orders SET seen = ?, reading = coalesce(?, reading) WHERE id = ?", .number(seen),
+            .optional(reading), .text(id))
+    }
+
+    func save(placedAt: Int64?, reading: Int64, of id: String) throws(DatabaseFailure) {
+        try database.run(
+            "UPDATE orders SET placed = ?, reading = ? WHERE id = ?", .optional(placedAt), .number(reading), .text(id))
+    }
+
+    func save(due: Int64?, of id: String) throws(DatabaseFailure) {
+        try database.run("UPDATE orders SET due = ? WHERE id = ?", .optional(due), .text(id))
+    }
+
     /// Notes that a webhook of this time overrides the order, unless a later record is known to have been written.
     func noteWebhook(about id: String, at time: Int64) throws(DatabaseFailure) {
         try database.run(
-            "UPDATE orders SET digest = 0, seen = -1, dated = max(dated, ?) WHERE id = ? AND (dated <= ? OR digest = 0)",
-            .number(time), .text(id), .number(time))
+            "UPDATE orders SET state = 'overridden', dated = max(dated, ?1), due = ?1 "
+                + "WHERE id = ?2 AND (dated <= ?1 OR state NOT IN ('current', 'removed'))", .number(time), .text(id))
     }
 
+    // MARK: Orders to look up
+
     /// The choice is random, so that orders whose requests always fail cannot block the others.
-    func overriddenOrders(limit: Int64) throws(DatabaseFailure) -> [Order] {
-        try database.rows("SELECT id, placed FROM orders WHERE seen = -1 ORDER BY random() LIMIT ?", .number(limit)) {
-            (id: $0.text(0), placedAt: $0.isNull(1) ? nil : $0.number(1))
-        }
+    func dueOrders(at time: Int64, limit: Int) throws(DatabaseFailure) -> [Order] {
+        try orders("due <= ? ORDER BY random()", limit: limit, .number(time))
     }
 
     func firstOrder(after id: String, unseenSince time: Int64) throws(DatabaseFailure) -> Order? {
-        try database.rows(
-            "SELECT id, placed FROM orders WHERE id > ? AND seen < ? ORDER BY id LIMIT 1", .text(id), .number(time)
-        ) { (id: $0.text(0), placedAt: $0.isNull(1) ? nil : $0.number(1)) }.first
+        try orders("id > ? AND seen < ? AND \(Self.isInSource) ORDER BY id", limit: 1, .text(id), .number(time)).first
     }
+
+    /// Notes that the source no longer has these orders. With a date, a cancelled one is left to its look-up, because the
+    /// record of its removal may have been lost.
+    func keepOrders(unseenSince time: Int64, placedBefore date: Int64? = nil) throws(DatabaseFailure) {
+        try database.run(
+            "UPDATE orders SET state = 'kept', due = NULL WHERE seen < ?1 AND \(Self.isInSource) "
+                + "AND (?2 IS NULL OR NOT \(Self.isNamed) OR placed < ?2 AND state <> 'overridden' AND standing <> 'cancelled')",
+            .number(time), .optional(date))
+    }
+
+    // MARK: Orders that count
+
+    func countedOrders(placedSince date: Int64 = .min, unseenSince time: Int64? = nil) throws(DatabaseFailure) -> Int {
+        let count = try database.number(
+            "SELECT count(*) FROM orders WHERE \(Self.mayCount) AND placed >= ?1 "
+                + "AND (?2 IS NULL OR seen < ?2 AND \(Self.isInSource))", .number(date), .optional(time))
+        return Int(count ?? 0)
+    }
+
+    func sample(placedSince date: Int64, unseenSince time: Int64, limit: Int) throws(DatabaseFailure) -> [Order] {
+        try orders(
+            "\(Self.mayCount) AND placed >= ? AND seen < ? AND \(Self.isInSource) ORDER BY random()", limit: limit,
+            .number(date), .number(time))
+    }
+
+    /// The later ones come first, because the earlier ones may have been pruned.
+    func orders(near date: Int64, limit: Int) throws(DatabaseFailure) -> [Order] {
+        try orders(
+            "\(Self.mayCount) AND placed IS NOT NULL ORDER BY placed < ?1, abs(placed - ?1)", limit: limit,
+            .number(date))
+    }
+
+    func order(placedAt date: Int64, unseenSince time: Int64) throws(DatabaseFailure) -> Order? {
+        try orders("placed = ? AND seen < ? AND \(Self.mayCount)", limit: 1, .number(date), .number(time)).first
+    }
+
+    private func orders(_ selection: String, limit: Int, _ values: Database.Value...) throws(DatabaseFailure) -> [Order]
+    {
+        var found: [Order] = []
+        try database.run("SELECT id, placed FROM orders WHERE \(selection) LIMIT \(limit)", all: values) {
+            found.append((id: $0.text(0), placedAt: $0.isNull(1) ? nil : $0.number(1)))
+        }
+        return found
+    }
+}
+
+extension Database.Value {
+    fileprivate static func optional(_ number: Int64?) -> Self { number.map { .number($0) } ?? Self.none }
 }

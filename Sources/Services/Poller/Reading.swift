@@ -2,10 +2,18 @@
 import Intake
 import Model
 import Pull
+import Reporting
 
 struct Reading {
     enum Purpose: String { case history, poll, reread, lookUp, removal }
-    enum Treatment { case live, backfill, leftToPoll }
+    enum Treatment {
+        case live, backfill, leftToPoll
+        /// Backfill cannot raise an order that a live record has refunded, so a later reading writes it live too.
+        case backfillForNow
+    }
+
+    /// An order that comes to count later than this after its last change is history, and must not start a welcome.
+    private static let longestDelay = 2 * CivilTime.millisecondsPerDay
 
     let purpose: Purpose
     /// A time before the request, which is ahead of neither the source's clock nor rfmd's.
@@ -13,25 +21,30 @@ struct Reading {
     /// Tells this reading from others, which may have the same time.
     let id = Int64.random(in: 1 ..< .max)
 
-    func treatment(of order: PulledOrder, _ row: PulledOrderStore.Row?, cursor: Int64) -> Treatment {
-        switch purpose {
-        case .history:
+    func treatment(of order: PulledOrder, _ row: PulledOrderStore.Row?, _ verdict: Verdict, _ mark: PullMark)
+        -> Treatment
+    {
+        if purpose == .history {
             // An old order that is shipped during the first history is no news, and must not start a welcome.
+            let cursor = mark.cursor ?? time
             let isNews = order.placedAt ?? .min >= cursor || row != nil && order.modifiedAt ?? .min >= cursor
             return isNews ? .leftToPoll : .backfill
-        case .poll, .reread:
-            // Only backfill is recognised as a rolled-up order if an export has dated that order a few hours off.
-            let rolledUpUntil = time - Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
-            return row?.digest ?? 0 == 0 && order.placedAt ?? .max < rolledUpUntil ? .backfill : .live
-        case .lookUp, .removal:
-            return .live
         }
+        let mayBeLate =
+            verdict.standing == .counts && row.map { $0.standing.isRetried || $0.standing == .unjudged } == true
+        if mayBeLate && max(order.placedAt ?? time, order.modifiedAt ?? .min) < time - Self.longestDelay {
+            return .backfillForNow
+        }
+        guard purpose == .poll || purpose == .reread else { return .live }
+        // Only backfill is recognised as a rolled-up order if an export has dated that order a few hours off.
+        let rolledUpUntil = time - Int64(Limits.orderRetentionDays) * CivilTime.millisecondsPerDay
+        return row?.isUpToDate != true && order.placedAt ?? .max < rolledUpUntil ? .backfill : .live
     }
 
     /// Returns true for an old order that may be written although it has not changed. Polls write such orders too
     /// until a reread has replaced lost digests, and a query without the parameter makes them write all.
     func isReread(of order: PulledOrder, _ mark: PullMark) -> Bool {
-        (purpose == .reread || mark.passEndedAt == 0) && order.placedAt ?? .min < mark.cursor
+        (purpose == .reread || mark.reread == .owed) && order.placedAt ?? .min < mark.cursor ?? .min
     }
 
     /// Returns the time for the record's header, which beats the order's earlier records, and the time that the next

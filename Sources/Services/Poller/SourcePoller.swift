@@ -1,5 +1,6 @@
 // Fetches the orders of one source during one session of the intake: first the history, then polls for changes, and
 // between these a slow reread. The history and the rereads, which read all orders, are called passes.
+import Codec
 import Config
 import Intake
 import Model
@@ -25,7 +26,7 @@ final class SourcePoller {
     /// A reread rests this many times as long as it has worked, also after a failure.
     private static let restFactor: Int64 = 9
     /// Trashing many orders at once must not flood the shop with requests.
-    private static let lookUpsPerPoll: Int64 = 20
+    private static let lookUpsPerPoll = 20
 
     private let plan: PullPlan
     private let configuration: Configuration
@@ -41,11 +42,19 @@ final class SourcePoller {
     private var lookedUpTo: String?
     private var passCounts = (read: 0, written: 0)
     private var trashWebhooks: TrashWebhooks?
-    private var overriddenOrders: [PulledOrderStore.Order] = []
+    private var dueOrders: [PulledOrderStore.Order] = []
+    /// Whether a reread must begin, because orders may count that no poll lists. It is nil until the file is open.
+    private var wantsReread: Bool?
+    /// It exists from the start of a history until its first poll has ended.
+    private var buyers: BuyerCount?
+    private var uncountedOrders: [HealthProblem]
+    private let question: PullQuestion
+    private var hasAsked = false
 
     init(_ plan: PullPlan, _ configuration: Configuration, _ ports: PollerPorts, status: PullStatus, session: Int) {
         (self.plan, self.configuration, self.ports) = (plan, configuration, ports)
         (self.status, self.session) = (status, session)
+        (question, uncountedOrders) = (PullQuestion(plan), status.problems.filter { $0.kind == .ordersNotCounted })
     }
 
     var isCurrent: Bool { !status.isStopping && ports.exchange.session == session }
@@ -53,22 +62,22 @@ final class SourcePoller {
 
     /// Makes at most one read or look-up. Returns false if there was nothing to do.
     func step() -> Bool {
+        if hasAsked && !question.isOpen { resumeAfterAnswer() }
         let start = clock.elapsed()
         let isPoll = start >= polls.dueAt
-        if !isPoll, let writer, let order = overriddenOrders.popLast() {
-            lookUpOverridden(order, writer)
+        if !isPoll, let order = dueOrders.popLast() {
+            lookUpDue(order)
             return true
         }
         guard isPoll || isRereadDue else { return false }
         do throws(PullFailure) {
-            if writer == nil {
-                writer = try PullWriter(plan, configuration, ports, session: session, cancellation: status.cancellation)
-            }
-            guard let writer else { return false }
+            guard let writer = try openWriter() else { return false }
             if isPoll && writer.mark.hasHistory { try continuePoll(writer) } else { try continuePass(writer) }
             try writer.offerMark()
             if isPoll { polls.succeed() } else { rereads.succeed() }
         } catch {
+            // The skipped orders may have been repaired, which would make room.
+            if error == .tooManyUnreadable, let writer { try? findDueOrders(writer) }
             writer = nil
             guard isCurrent else { return false }
             fail(error, isPoll: isPoll)
@@ -78,11 +87,26 @@ final class SourcePoller {
         return true
     }
 
+    /// Returns nil while an earlier poller still has the file.
+    private func openWriter() throws(PullFailure) -> PullWriter? {
+        if let writer { return writer }
+        writer = try PullWriter(plan, configuration, ports, session: session, cancellation: status.cancellation)
+        writer?.buyers = buyers
+        if wantsReread == nil, let writer {
+            // The configuration may have changed, so the orders that have not counted get another try.
+            wantsReread = try onDisk(writer.store.count(where: \.isRetried)) > 0 || question.answer != nil
+        }
+        return writer
+    }
+
     private var isRereadDue: Bool {
         guard !polls.isFailing, clock.elapsed() >= rereads.dueAt, let mark = ports.exchange.latest(of: status.topic)
         else { return false }
-        return mark.passBeganAt != 0 || abs(clock.now() - mark.passEndedAt) >= plan.settings.reread
+        guard mark.pass == nil, wantsReread != true, case .done(let time) = mark.reread else { return true }
+        return abs(clock.now() - time) >= plan.settings.reread
     }
+
+    // MARK: Problems
 
     private func fail(_ failure: PullFailure, isPoll: Bool) {
         let (now, every) = (clock.elapsed(), plan.settings.every)
@@ -91,7 +115,14 @@ final class SourcePoller {
             polls.obey(retryAfter: retryAfter, at: now)
             rereads.obey(retryAfter: retryAfter, at: now)
         }
+        if !failure.answers.isEmpty { hasAsked = question.ask(failure) }
         log(failure)
+    }
+
+    /// The answer applies until a reread has ended, so one must be on its way.
+    private func resumeAfterAnswer() {
+        (polls, rereads, hasAsked) = (PullSchedule(), PullSchedule(), false)
+        if ports.exchange.latest(of: status.topic)?.pass == nil { wantsReread = true }
     }
 
     private func log(_ failure: PullFailure) {
@@ -101,7 +132,26 @@ final class SourcePoller {
     }
 
     private func showProblems() {
-        status.problems = [problem(polls, verb: "fetch"), problem(rereads, verb: "reread")].compactMap { $0 }
+        status.problems =
+            [problem(polls, verb: "fetch"), problem(rereads, verb: "reread")].compactMap { $0 } + uncountedOrders
+        if [polls, rereads].allSatisfy({ $0.problem?.answers.isEmpty != false }) {
+            question.withdraw()
+            hasAsked = false
+        }
+    }
+
+    /// It comes before the mark, so that whoever waits for a poll then sees its outcome.
+    private func showTally(_ writer: PullWriter) throws(PullFailure) {
+        guard writer.hasChanges else { return }
+        let (version, earlier) = (configuration.version, status.tally)
+        var tally = try onDisk(writer.store.tally(version.money, zone: version.zone, now: clock.now()))
+        uncountedOrders =
+            tally.orders.keys.contains(where: \.isRetried) ? try onDisk(writer.store.problems(of: status.topic)) : []
+        tally.customers = buyers?.count ?? (tally.orders == earlier.orders ? earlier.customers : nil)
+        // After the loss of the file, it has only the orders that were read since.
+        if writer.mark.reread == .owed && tally.customers == nil { tally.orders = [:] }
+        (status.tally, writer.hasChanges, buyers, writer.buyers) = (tally, false, nil, nil)
+        showProblems()
     }
 
     private func problem(_ schedule: PullSchedule, verb: String) -> HealthProblem? {
@@ -121,9 +171,13 @@ final class SourcePoller {
         let start = clock.elapsed()
         let reading = Reading(purpose: .poll, time: try time(at: writer.source))
         var poll = runningPoll ?? Poll(readAt: reading.time, undelayedTime: start)
-        let since = min(writer.mark.cursor, poll.readAt) - plan.settings.overlap
+        let since = min(writer.mark.cursor ?? poll.readAt, poll.readAt) - plan.settings.overlap
         poll.position = try readPart(reading, since: since, from: poll.position, writer)
-        if poll.position == nil { try findOverriddenOrders(since: since, writer) }
+        if poll.position == nil {
+            try noteTrashWebhooks(since: since, writer)
+            try findDueOrders(writer)
+            try showTally(writer)
+        }
         let duration = clock.elapsed() - start
         poll.undelayedTime += duration
         poll.slowestPart = max(poll.slowestPart, duration)
@@ -133,34 +187,52 @@ final class SourcePoller {
 
     private func finish(_ poll: Poll, _ mark: inout PullMark) {
         // A clock was ahead, so the polls may have missed orders.
-        if mark.cursor > poll.readAt + plan.settings.overlap { mark.passEndedAt = 0 }
+        if mark.cursor ?? .min > poll.readAt + plan.settings.overlap { mark.reread = .owed }
         (mark.cursor, mark.slowest) = (poll.readAt, poll.slowestPart)
         // A poll that an outage has interrupted lacks the orders of that outage, so it must not release the actions.
-        mark.polledAt = clock.now() - (clock.elapsed() - poll.undelayedTime)
+        mark.stage = .polling(polledAt: clock.now() - (clock.elapsed() - poll.undelayedTime))
         polls.postpone(until: poll.undelayedTime + plan.settings.every)
     }
 
-    // MARK: Webhooks about the trash
+    // MARK: Orders that no poll lists
 
     /// It must run before the cursor moves, because the next session looks for webhooks only from there.
-    private func findOverriddenOrders(since time: Int64, _ writer: PullWriter) throws(PullFailure) {
+    private func noteTrashWebhooks(since time: Int64, _ writer: PullWriter) throws(PullFailure) {
         // A mapping that obeys these webhooks turns a deletion into a refund.
         guard writer.source is any DeletingSource, plan.mapping.events.contains(where: { $0.kind == .refund }) else {
             return
         }
         trashWebhooks = try writer.noteWebhooks(after: trashWebhooks, orSince: time)
-        overriddenOrders = try writer.overriddenOrders(limit: Self.lookUpsPerPoll)
     }
 
-    private func lookUpOverridden(_ order: PulledOrderStore.Order, _ writer: PullWriter) {
-        guard let source = writer.source as? any DeletingSource else { return }
+    /// A shop is asked for each of them. A query can only be run as a whole.
+    private func findDueOrders(_ writer: PullWriter) throws(PullFailure) {
+        let due = try onDisk(writer.store.dueOrders(at: clock.unconfirmedNow(), limit: Self.lookUpsPerPoll))
+        dueOrders =
+            writer.source is any DeletingSource ? due.filter { !$0.id.hasPrefix(PulledOrder.unnamedPrefix) } : []
+        if dueOrders.count < due.count && writer.mark.pass == nil { wantsReread = true }
+    }
+
+    private func lookUpDue(_ order: PulledOrderStore.Order) {
         do throws(PullFailure) {
+            guard let writer = try openWriter(), let source = writer.source as? any DeletingSource else { return }
+            let row = try onDisk(writer.store.row(of: order.id))
+            if row?.state != .overridden {
+                try onDisk(writer.store.save(due: writer.retryTime(of: order.id), of: order.id))
+            }
             let (found, reading) = try lookUp(order, in: source, at: time(at: source))
-            _ = try writer.write([found], reading)
+            if reading.purpose != .removal || row?.state == .overridden || row?.standing == .cancelled {
+                _ = try writer.write([found], reading)
+            } else if writer.mark.pass == nil {
+                // Whether a deleted order keeps counting is for a reread to decide.
+                wantsReread = true
+            }
         } catch {
-            self.writer = nil
-            // The order is tried again after the next poll, which one broken order must not delay.
-            if error.retryAfter == nil { log(error) } else { fail(error, isPoll: true) }
+            writer = nil
+            // The order is tried again after a later poll, which one broken order must not delay.
+            guard error.retryAfter != nil else { return log(error) }
+            dueOrders = []
+            fail(error, isPoll: true)
             showProblems()
         }
     }
@@ -168,36 +240,46 @@ final class SourcePoller {
     // MARK: Passes
 
     private func continuePass(_ writer: PullWriter) throws(PullFailure) {
-        if let lookedUpTo, writer.mark.passBeganAt != 0 { return try lookUpOrder(after: lookedUpTo, writer) }
+        if let lookedUpTo, let pass = writer.mark.pass { return try lookUpOrder(after: lookedUpTo, in: pass, writer) }
         let reading = Reading(purpose: writer.mark.hasHistory ? .reread : .history, time: try time(at: writer.source))
-        if writer.mark.passBeganAt == 0 { try beginPass(reading, writer) }
-        if writer.mark.position == nil {
+        let pass = if let running = writer.mark.pass { running } else { try beginPass(reading, writer) }
+        if pass.position == nil {
             passCounts = (0, 0)
-            if reading.purpose == .history { status.ordersRead = 0 }
+            if reading.purpose == .history {
+                (status.ordersRead, buyers) = (0, BuyerCount())
+                writer.buyers = buyers
+            }
         }
-        if let next = try readPart(reading, since: nil, from: writer.mark.position, writer) {
-            writer.mark.position = next
+        if let next = try readPart(reading, since: nil, from: pass.position, writer) {
+            writer.mark.pass?.position = next
+        } else if !(writer.source is any DeletingSource) {
+            // Tills archive their rows.
+            try onDisk(writer.store.keepOrders(unseenSince: pass.beganAt))
+            try finishPass(reading.purpose, writer)
         } else if reading.purpose == .reread {
+            try writer.historyGuard.checkMissingOrders(unseenSince: pass.beganAt)
             lookedUpTo = ""
         } else {
             try finishPass(.history, writer)
         }
     }
 
-    private func beginPass(_ reading: Reading, _ writer: PullWriter) throws(PullFailure) {
-        (writer.mark.passBeganAt, lookedUpTo) = (reading.time, nil)
+    private func beginPass(_ reading: Reading, _ writer: PullWriter) throws(PullFailure) -> PullMark.Pass {
+        let pass = PullMark.Pass(beganAt: reading.time)
+        (writer.mark.pass, lookedUpTo, wantsReread) = (pass, nil, false)
         if reading.purpose == .history {
             // An edited query keeps the cursor, so that the orders since its last poll are live.
-            if writer.mark.cursor == 0 { writer.mark.cursor = reading.time }
-            writer.mark.passEndedAt = try writer.endOffset() == 0 ? clock.now() : 0
+            writer.mark.cursor = writer.mark.cursor ?? reading.time
+            writer.mark.reread = try writer.endOffset() == 0 ? .done(at: clock.now()) : .owed
         }
         try writer.offerMark()
+        return pass
     }
 
-    private func lookUpOrder(after id: String, _ writer: PullWriter) throws(PullFailure) {
-        guard let source = writer.source as? any DeletingSource, let missing = try writer.missingOrder(after: id) else {
-            return try finishPass(.reread, writer)
-        }
+    private func lookUpOrder(after id: String, in pass: PullMark.Pass, _ writer: PullWriter) throws(PullFailure) {
+        guard let source = writer.source as? any DeletingSource,
+            let missing = try onDisk(writer.store.firstOrder(after: id, unseenSince: pass.beganAt))
+        else { return try finishPass(.reread, writer) }
         let time = try time(at: source)
         let found: (order: PulledOrder, reading: Reading)
         do { found = try lookUp(missing, in: source, at: time) } catch {
@@ -210,14 +292,16 @@ final class SourcePoller {
     }
 
     private func finishPass(_ purpose: Reading.Purpose, _ writer: PullWriter) throws(PullFailure) {
-        if purpose == .history && writer.mark.passEndedAt == 0 {
+        if purpose == .history && writer.mark.reread == .owed {
             // The input already had records, and backfill cannot raise an order that one of them has refunded.
             // A reread therefore stays due, and writes everything live.
-            try writer.forgetDigests()
+            try onDisk(writer.store.forgetDigests(afterBatch: 0))
         } else {
-            writer.mark.passEndedAt = clock.now()
+            writer.mark.reread = .done(at: clock.now())
+            question.forgetAnswer()
         }
-        (writer.mark.hasHistory, writer.mark.passBeganAt, writer.mark.position) = (true, 0, nil)
+        (writer.mark.pass, writer.hasChanges) = (nil, true)
+        if purpose == .history { writer.mark.stage = .firstPoll } else { try showTally(writer) }
         ports.logger.notice(
             .pullCompleted, "all orders have been read",
             [
@@ -229,7 +313,7 @@ final class SourcePoller {
     // MARK: Reading
 
     private func time(at source: any PullSource) throws(PullFailure) -> Int64 {
-        // In a mark, 0 means never.
+        // In a stored mark, 0 means never.
         max(1, min(try source.now(), clock.unconfirmedNow()))
     }
 

@@ -44,6 +44,8 @@ final class Transfer {
         rfmd_curl_set_long(handle, CURLOPT_CONNECTTIMEOUT_MS, Transfer.connectTimeoutMilliseconds)
         rfmd_curl_set_long(handle, CURLOPT_FORBID_REUSE, options.reusesConnections ? 0 : 1)
         rfmd_curl_set_text(handle, CURLOPT_USERAGENT, "rfmd")
+        // An empty string stands for every encoding that libcurl can decode.
+        if options.acceptsCompression { rfmd_curl_set_text(handle, CURLOPT_ACCEPT_ENCODING, "") }
         if let path = options.certificates {
             rfmd_curl_set_text(handle, CURLOPT_CAINFO, path)
             // The system's certificate directory would otherwise be trusted too.

@@ -14,7 +14,9 @@ package final class WebPool {
         /// Whether connections are kept open for later requests. libcurl silently retries a request if a reused
         /// connection closes without a response. Disabling reuse prevents these retries.
         package var reusesConnections = true
+        /// It applies to the body after decompression.
         package var maxResponseBytes = 1 << 20
+        package var acceptsCompression = false
         /// The names of the headers that `Response.headers` holds.
         package var keptHeaders: [String] = []
 

@@ -10,11 +10,11 @@ import TextIO
 import Webhooks
 
 enum AddCommand {
-    private static let wooCommerceOptions = ["key-file", "anonymised"]
+    private static let wooCommerceOptions = ["key-file", "anonymised", "status"]
     private static let sqlOptions = ["query-file", "ids"]
     private static let sourceKinds =
         Set(BuiltInFormats.names + ReceiveRoute.Kind.allCases.map(\.rawValue) + Addition.sqlKinds + ["mapped"]).sorted()
-    private static let sourceOptions = ["topic", "signed"]
+    private static let sourceOptions = ["topic", "signed", "yes"]
     private static let destinationKinds = KindName.configurable.map(\.name)
     private static let destinationOptions = ["url", "url-file", "site-id-file", "to", "header", "header-file"]
 
@@ -38,7 +38,8 @@ enum AddCommand {
         printSentences([outcome] + change.notes)
         printOut(change.instructions)
         printAdvice(configuration, invocation)
-        try apply(change, invocation)
+        let isApplied = try apply(change, invocation)
+        if isApplied, let topic = change.newPull { _ = FirstPull.report(on: topic, configuration) }
         if request.destination?.isMarketing == true {
             NextStep(
                 "once your history is in, send the existing customers",
@@ -113,7 +114,8 @@ enum AddCommand {
 
     // MARK: Applying
 
-    private static func apply(_ change: Addition.Outcome, _ invocation: Invocation) throws {
+    /// Returns true if a running `rfmd serve` has taken the change. Otherwise it says how to apply it.
+    private static func apply(_ change: Addition.Outcome, _ invocation: Invocation) throws -> Bool {
         let configuration = change.configuration
         let servers = RunningService.all(.daemon, reading: invocation.configPath).filter(\.isServe)
         for server in servers {
@@ -127,10 +129,11 @@ enum AddCommand {
             }
             printError("rfmd (process \(server.process)) has applied the configuration.\n")
         }
-        if !servers.isEmpty { return }
+        if !servers.isEmpty { return true }
         let installation = invocation.installation(configuration.settings)
         if installation.isServe && !invocation.isDaemonRunning {
-            return invocation.startStep(configuration.settings).show()
+            invocation.startStep(configuration.settings).show()
+            return false
         }
         let restartsDaemon = !configuration.keysRequiringRestart(after: change.before).isEmpty
         let role: RunningService.Role? =
@@ -141,6 +144,7 @@ enum AddCommand {
             ? unitCommands(for: role, restartsDaemon: restartsDaemon)
             : processCommands(for: role, restartsDaemon: restartsDaemon, invocation)
         NextStep("apply the change", steps.joined(separator: "\n  ")).show()
+        return false
     }
 
     /// The receiver comes first, so that it stores the new webhooks while the daemon restarts.

@@ -17,7 +17,7 @@ extension Invocation {
     var addition: Addition {
         var request = Addition(kind: operands[1], isSource: operands[0] == "source", configPath: configPath)
         (request.name, request.topic, request.routeKind) = (value("name"), value("topic"), value("signed"))
-        (request.url, request.assignments) = (value("url"), all("set"))
+        (request.url, request.assignments, request.statuses) = (value("url"), all("set"), all("status"))
         request.givenSecrets = Addition.SecretKind.allCases.filter { value($0.rawValue) != nil }
         (request.anonymised, request.hasOwnIDs) = (value("anonymised"), value("ids").map { $0 == "own" })
         // A generated secret is shown only to a person, so that it ends up in no log.
@@ -67,7 +67,18 @@ struct TerminalAdditionCaller: AdditionCaller {
         return terminal.agrees("Does your shop anonymise orders only on request?") ? "erase" : "keep"
     }
 
-    func confirms(_ question: String) -> Bool { terminal?.agrees(question, suggestion: "yes") ?? true }
+    func chooseMeaning(ofStatus status: String, suggestion: String?) -> String? {
+        let question = "What does the status '\(status)' mean? (counts/gone/pending)"
+        return terminal?.ask(question, suggestion: suggestion) {
+            Addition.statusMeanings.contains($0.lowercased())
+                ? nil : "Answer counts if such an order is a sale, gone if it is cancelled, or pending if it is unpaid."
+        }?.lowercased()
+    }
+
+    func confirms(_ question: String, suggestion: Bool) -> Bool {
+        invocation.flags.contains("yes")
+            || terminal?.agrees(question, suggestion: suggestion ? "yes" : "no") ?? suggestion
+    }
 
     func installation(_ settings: Settings?) -> Installation { invocation.installation(settings) }
 

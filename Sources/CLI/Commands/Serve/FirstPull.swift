@@ -1,4 +1,5 @@
-// Waits a while for the history of a new shop and fits the model, so that the link does not open an empty cockpit.
+// Waits a while for the history of a new pull, and says what it has counted. For a new shop it also waits for the model,
+// so that the link does not open an empty cockpit.
 import Codec
 import Config
 import Daemon
@@ -17,30 +18,40 @@ enum FirstPull {
     private static let patienceSeconds = 120
 
     static func follow(_ configuration: Configuration) {
-        let settings = configuration.settings
-        do throws(TextFailure) {
-            if let count = try awaitHistory(settings) {
-                printOut("Fetched \(count.counted("order")).\n")
-                return try fit(configuration)
-            }
-        } catch { printError("\(error.text)\n") }
-        printOut("rfmd goes on fetching the history, and then fits the model. 'rfmd status' shows the progress.\n")
+        guard let topic = configuration.settings.pulls.first?.topic.value, report(on: topic, configuration) else {
+            return
+        }
+        do throws(TextFailure) { try fit(configuration) } catch { printError("\(error.text)\n") }
     }
 
-    /// Returns the number of orders once the daemon has counted them, or nil if that takes too long or the daemon stops.
-    private static func awaitHistory(_ settings: Settings) throws(TextFailure) -> Int64? {
+    /// Says what the history has brought. Returns false if that takes too long, the pull fails or the daemon stops.
+    static func report(on topic: String, _ configuration: Configuration) -> Bool {
+        let (pull, problems) = awaitHistory(of: topic, configuration.settings)
+        if let pull {
+            printOut("Fetched \(pull.ordersRead.counted("order")).\n" + pull.tally.lines.map { "  \($0)\n" }.joined())
+        }
+        for problem in problems { printError("\(problem.text): \(problem.remedy)\n") }
+        if pull == nil {
+            printOut("rfmd goes on fetching the history, and then fits the model. 'rfmd status' shows the progress.\n")
+        }
+        return pull != nil
+    }
+
+    /// Returns the pull if the daemon has counted its history, and its problems.
+    private static func awaitHistory(of topic: String, _ settings: Settings) -> (PullProgress?, [HealthProblem]) {
         let (board, progress, clock) = (StatusBoard(hasAllServices: false), ProgressLine(), TrustedClock())
         defer { progress.end() }
+        let kinds: [HealthProblem.Kind] = [.pullFailed, .ordersNotCounted, .statusUnknown]
         let deadline = TrustedClock.monotonic() + Int64(patienceSeconds) * 1_000
         while TrustedClock.monotonic() < deadline, let status = try? board.status(of: .daemon, at: settings.listen) {
-            if let problem = status.problems.first(where: { $0.kind == .pullFailed }) {
-                throw TextFailure(text: "\(problem.text): \(problem.remedy)")
-            }
-            if status.isHistoryCounted { return status.historyOrders }
-            progress.show("Fetching the history: \(status.historyOrders.counted("order"))")
+            let problems = status.problems.filter { kinds.contains($0.kind) && $0.text.contains("'\(topic)'") }
+            let pull = status.countedHistory(of: topic)
+            if pull != nil || problems.contains(where: { $0.kind == .pullFailed }) { return (pull, problems) }
+            let count = status.pulls.first { $0.topic == topic }?.ordersRead ?? 0
+            progress.show("Fetching the history: \(count.counted("order"))")
             clock.sleep(200)
         }
-        return nil
+        return (nil, [])
     }
 
     /// Shows the daemon's first fit. Without one, a further attempt says why there is none.

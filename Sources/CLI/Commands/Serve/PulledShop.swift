@@ -14,7 +14,7 @@ struct PulledShop {
     private let address: String
     private let invocation: Invocation
 
-    private static let ownOptions: Set = ["key-file", "secret-file", "anonymised"]
+    private static let ownOptions: Set = ["key-file", "secret-file", "anonymised", "yes"]
 
     /// Returns nil unless an operand is an address.
     init?(_ invocation: Invocation) throws {

@@ -166,7 +166,9 @@ struct DaemonStatus {
             rows.append(["orders", "known until \(time), \(age) ago; tiers and warnings wait for the next file"])
         }
         rows += health.sources.map(sourceRows) ?? []
-        rows += health.pulls.map { ["pull", "'\($0.topic)': \(progress(of: $0))"] }
+        for pull in health.pulls {
+            rows += [["pull", "'\(pull.topic)': \(progress(of: pull))"]] + pull.tally.lines.map { ["", $0] }
+        }
         rows += health.unknownPaths.map { ["webhook", $0] }
         if let runsHere = scraped["intake_here"] {
             let intakeSummary =

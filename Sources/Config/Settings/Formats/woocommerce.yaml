@@ -82,11 +82,15 @@ fields:
   returned: { sum: /refunds/*/total }
   currency: /currency
   status:
-    at: /status
-    counts: [processing, completed]
-    gone: [cancelled, refunded, failed, trash]
-    # on-hold means waiting for a bank transfer. If a plugin adds statuses, list them in the input's own fields.
-    pending: [pending, on-hold, draft]
+    - at: /status
+      counts: [processing, completed]
+      gone: [cancelled, refunded, failed, trash]
+      # on-hold means waiting for a bank transfer.
+      pending: [pending, on-hold, draft]
+      else: report
+    # Plugins add statuses. Until the input's own fields list one, its orders count if they have been paid.
+    - { at: /date_paid_gmt, counts: ["*"], else: next }
+    - { at: /status, pending: ["*"], else: next }
   occurred_at: { at: [/date_created_gmt, /date_modified_gmt], unit: utc }
   updated_at: { at: /date_modified_gmt, unit: utc }
   attributes:

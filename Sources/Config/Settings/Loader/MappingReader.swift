@@ -361,7 +361,10 @@ struct MappingReader {
             for name in ["counts", "gone", "pending", "basket"] where section.node(name) != nil {
                 source.statuses[name] = values(section.items(name), section.fullKey(name), section)
             }
-            source.fallsThrough = section.checked("else") { $0 == "next" ? nil : "expected 'next'" } != nil
+            let fallback = section.checked("else") {
+                ["next", "report"].contains($0) ? nil : "expected 'next' or 'report'"
+            }
+            (source.fallsThrough, source.reportsUnlisted) = (fallback != nil, fallback?.value == "report")
         case "attribute", "dimension", "action", "feedback", "anonymous":
             if field == "attribute" { source.unit = unit(&section, ["s", "ms", "us", "ns", "d"]) }
             if field == "attribute", let node = section.node("for") {

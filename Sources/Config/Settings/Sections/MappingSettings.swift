@@ -43,6 +43,8 @@ package struct MappingSettings: Sendable {
         package var statuses: [String: [Value]] = [:]
         /// Whether a value that `statuses` does not list falls through to the next source (`else: next`).
         package var fallsThrough = false
+        /// Whether the health names such a value (`else: report`).
+        package var reportsUnlisted = false
         /// The `values` translation table, in file order. Each entry maps a set of record values to the string that
         /// rfmd uses for them, such as an attribute's value.
         package var words: [(text: String, values: [Value])] = []

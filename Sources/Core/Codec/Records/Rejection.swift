@@ -100,6 +100,7 @@ package struct Rejection: Error, Equatable, Sendable {
     /// What commands need to know in order to give advice. It is boxed, so that a decoder's result stays small.
     package indirect enum Cause: Equatable, Sendable {
         case unknownOrder(id: String)
+        case unknownStatus(String)
         case timeWithoutZone
         /// The amount, which is at one of these paths, may be a base64 decimal.
         case binaryAmount(paths: [String])
@@ -128,6 +129,8 @@ package struct Rejection: Error, Equatable, Sendable {
     }
 
     package var unknownOrder: String? { if case .unknownOrder(let id)? = cause { id } else { nil } }
+
+    package var unknownStatus: String? { if case .unknownStatus(let status)? = cause { status } else { nil } }
 
     package var message: String {
         let text = expected.map { "expected \($0)" } ?? reason.message

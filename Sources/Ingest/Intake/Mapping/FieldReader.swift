@@ -19,8 +19,12 @@ final class FieldReader {
     var item: TypedNode
     /// Set if the shards' decoder has accepted the record. Its values then replace those of the rule's sources.
     var direct: DirectReader?
+    private let hasQueryRows: Bool
+    /// The status of the current record, if it has fallen through a source with `else: report`.
+    var guessedStatus: String?
 
     init(_ mapping: SourceMapping, _ view: RecordView) {
+        hasQueryRows = mapping.hasQueryRows
         (self.view, item) = (view, view.nullValue)
         (money, dateZone) = (mapping.money, mapping.dateZone)
         hasLocalConnectTimestamps = mapping.hasLocalConnectTimestamps
@@ -98,6 +102,10 @@ final class FieldReader {
         return anyTime(at: path).map { $0 > 30 * 365 * day && $0 - day < view.record.timestamp } ?? false
     }
 
+    private static func excerpt(_ text: UnsafeRawBufferPointer) -> String {
+        String(decoding: text.prefix(64), as: UTF8.self)
+    }
+
     func status(_ rule: MappingRule) throws(Rejection) -> String {
         if let direct { return direct.status }
         let name = try statusAndPath(rule).name
@@ -129,6 +137,7 @@ final class FieldReader {
                     if let index = statusNames.firstIndex(of: name) { return (name, present[index].path) }
                 }
                 firstFallThroughValue = firstFallThroughValue ?? present.first
+                if options.statuses.reportsUnlisted { guessedStatus = present.first.map { Self.excerpt($0.text) } }
             case .at(let paths, let options):
                 guard let (scalar, path) = first(paths) else {
                     defaultStatus = defaultStatus ?? options.statuses.name(of: \.matchesAbsent)
@@ -151,13 +160,7 @@ final class FieldReader {
         }
         if defaultStatus == nil { unmatched = unmatched ?? firstFallThroughValue }
         if let unmatched {
-            let excerpt = String(decoding: unmatched.text.prefix(64), as: UTF8.self)
-            throw Rejection(
-                .wrongField, field: Field.status.name,
-                expected:
-                    "a status listed under 'counts', 'gone' or 'pending', but found '\(excerpt)': add it to one of these lists in the input's fields, for example "
-                    + "status: { at: \(unmatched.path.text), LIST: ['\(excerpt)'] }, where LIST is counts if such an order is paid, gone if it is cancelled, and otherwise pending"
-            )
+            throw Rejection(unknownStatus: Self.excerpt(unmatched.text), at: unmatched.path, isOfQuery: hasQueryRows)
         }
         guard let defaultStatus else { throw missing(rule, .status) }
         return (defaultStatus, nil)

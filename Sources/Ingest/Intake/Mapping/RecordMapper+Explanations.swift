@@ -75,7 +75,8 @@ extension RecordMapper {
         guard (try? fields.status(rule)) == "counts" else { return nil }
         // Paths with `else: next` are treated as unread, because they ignore unlisted values.
         let statusPaths = rule.sources(.status).flatMap { source -> [RecordPath] in
-            if case .at(let paths, let options) = source, !options.statuses.fallsThrough { paths } else { [] }
+            guard case .at(let paths, let options) = source else { return [] }
+            return !options.statuses.fallsThrough || options.statuses.reportsUnlisted ? paths : []
         }
         let usedByMapping = statusPaths.compactMap { $0.parent?.name }
         for part in ["status", "state"] {

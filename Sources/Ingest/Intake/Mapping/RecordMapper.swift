@@ -89,8 +89,11 @@ package final class RecordMapper {
         if mapping.sales?.needsAmountIndex == true { owners.sales?.indexesAmounts = true }
     }
 
+    /// The status of the most recently read record, if the mapping has had to guess what it means.
+    package var guessedStatus: String? { fields.guessedStatus }
+
     package func read(_ record: SourceRecord) -> Outcome {
-        refusals = []
+        (refusals, fields.guessedStatus) = ([], nil)
         contents.removeAll(keepingCapacity: true)
         if record.isLimitedToClicks { contents.append((.click, false, nil)) }
         let outcome = readEvents(record)

@@ -128,6 +128,8 @@ package struct SourceMapping: Sendable {
         package var basket: [TextPattern] = []
         /// True for `else: next`. Every path is checked, and an unmatched value falls through to the next source.
         package var fallsThrough = false
+        /// True for `else: report`, which falls through too. The later sources then only guess what the value means.
+        package var reportsUnlisted = false
 
         package init(counts: [TextPattern], gone: [TextPattern], pending: [TextPattern]) {
             (self.counts, self.gone, self.pending) = (counts, gone, pending)

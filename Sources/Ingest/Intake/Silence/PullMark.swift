@@ -2,40 +2,63 @@
 // has read the records that it covers, so a restore or an undo takes the mark back together with the orders.
 import Model
 
-/// All times are in ms, and 0 stands for none.
+/// All times are in ms.
 package struct PullMark: Equatable, Sendable {
+    package enum Stage: Equatable, Sendable {
+        case history
+        /// The orders that were placed during the history are still missing.
+        case firstPoll
+        /// The time is the end of the latest complete poll, by rfmd's clock.
+        case polling(polledAt: Int64)
+    }
+
+    /// A reading of all orders, which is the history or a reread.
+    package struct Pass: Equatable, Sendable {
+        package var beganAt: Int64
+        /// Where it continues, or nil at its start.
+        package var position: String?
+
+        package init(beganAt: Int64) { self.beganAt = beganAt }
+    }
+
+    package enum Reread: Equatable, Sendable {
+        /// The input may differ from the source in ways that no poll finds. That is so if the poller's file was lost, if
+        /// a clock was ahead, or if the history was written on top of other records.
+        case owed
+        case done(at: Int64)
+    }
+
     /// The fingerprint of the address or the query, combined with that of the mapping.
     package var source: UInt64 = 0
-    /// The identity of the poller's file, combined with the fingerprint of the mapping.
+    /// The identity of the poller's file, combined with the fingerprints of the mapping and the shards' limits.
     package var file: Int64 = 0
     /// The file's batches up to this one are in the input.
     package var batch: Int64 = 0
     /// When the latest complete poll, or else the history, began.
-    package var cursor: Int64 = 0
-    /// When that poll ended, by rfmd's clock. It is 0 until the first poll after the history.
-    package var polledAt: Int64 = 0
-    package var hasHistory = false
-    /// The start of the running pass, which is the history or a reread.
-    package var passBeganAt: Int64 = 0
-    package var passEndedAt: Int64 = 0
+    package var cursor: Int64?
+    package var stage = Stage.history
+    package var pass: Pass?
+    package var reread = Reread.owed
     /// How long the slowest part of the latest complete poll took.
     package var slowest: Int64 = 0
     /// The date of the earliest order that was ever read.
-    package var oldest: Int64 = 0
-    /// Where the running pass continues.
-    package var position: String?
+    package var oldest: Int64?
 
     package init() {}
 
+    package var hasHistory: Bool { stage != .history }
+    package var polledAt: Int64? { if case .polling(let time) = stage { time } else { nil } }
+
     /// Makes the history due again. The cursor stays, so that the orders since the last poll are live.
-    package mutating func restartHistory() { (hasHistory, polledAt, passBeganAt, position) = (false, 0, 0, nil) }
+    package mutating func restartHistory() { (stage, pass) = (.history, nil) }
 
     // MARK: Encoding (docs/development/formats/intake.md)
 
     package var text: String {
-        let numbers = [file, batch, cursor, polledAt, hasHistory ? 1 : 0, passBeganAt, passEndedAt, slowest, oldest]
-        var words = [String(source)] + numbers.map { String($0) }
-        if let position { words.append(position) }
+        let rereadAt: Int64? = if case .done(let time) = reread { time } else { nil }
+        let numbers = [file, batch, cursor, polledAt, hasHistory ? 1 : 0, pass?.beganAt, rereadAt, slowest, oldest]
+        var words = [String(source)] + numbers.map { String($0 ?? 0) }
+        if let position = pass?.position { words.append(position) }
         return words.joined(separator: " ")
     }
 
@@ -46,10 +69,13 @@ package struct PullMark: Equatable, Sendable {
         guard numbers.count == 9, let source = UInt64(words[0]),
             numbers[1...6].allSatisfy({ (0...Limits.latestTime).contains($0) })
         else { return nil }
-        (self.source, file, batch, cursor, polledAt) = (source, numbers[0], numbers[1], numbers[2], numbers[3])
-        (hasHistory, passBeganAt, passEndedAt) = (numbers[4] == 1, numbers[5], numbers[6])
         // The source supplies the dates of its orders, and an impossible one must not cost the mark.
-        (slowest, oldest) = (numbers[7], min(max(numbers[8], 0), Limits.latestTime))
-        position = words.count > 10 ? String(words[10]) : nil
+        func time(_ index: Int) -> Int64? { numbers[index] > 0 ? min(numbers[index], Limits.latestTime) : nil }
+        (self.source, file, batch, cursor) = (source, numbers[0], numbers[1], time(2))
+        stage = numbers[4] == 1 ? time(3).map(Stage.polling) ?? .firstPoll : .history
+        pass = time(5).map(Pass.init)
+        pass?.position = words.count > 10 ? String(words[10]) : nil
+        reread = time(6).map(Reread.done) ?? .owed
+        (slowest, oldest) = (numbers[7], time(8))
     }
 }

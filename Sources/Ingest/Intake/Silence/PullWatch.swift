@@ -27,14 +27,14 @@ struct PullWatch {
         if accepted[key] ?? progress != progress { (accepted[key], unsaved[key]) = (nil, "none") }
     }
 
-    func awaitsHistory(_ topic: String) -> Bool { marks[topic]?.polledAt ?? 0 == 0 && !isAccepted(topic) }
+    func awaitsHistory(_ topic: String) -> Bool { marks[topic]?.polledAt == nil && !isAccepted(topic) }
 
     /// Returns true if the pull awaits its history, or is overdue.
     func isStalled(_ topic: String, patience: Int64, at now: Int64) -> Bool {
         let mark = marks[topic] ?? PullMark()
         // A poll may have to wait for one part of a reread, and then takes as long itself.
         let limit = patience + 2 * min(max(mark.slowest, 0), Self.maxPartDuration)
-        return (mark.polledAt == 0 || abs(now - mark.polledAt) > limit) && !isAccepted(topic)
+        return mark.polledAt.map { abs(now - $0) > limit } != false && !isAccepted(topic)
     }
 
     /// Returns the record that ends the wait for a pull, until that pull advances.

@@ -24,6 +24,7 @@ package final class SourceWatch {
         package var pullPatience: [String: Int64] = [:]
         /// The inputs whose missed orders a pull makes up for, such as a tracker beside a pulled shop.
         package var coveredByPulls: [String] = []
+        package var mappings: [SourceMapping] = []
 
         package init(topics: [String] = [], secondary: Set<String> = [], holdsActions: Bool = false) {
             (self.topics, self.secondary, self.holdsActions) = (topics, secondary, holdsActions)
@@ -56,6 +57,7 @@ package final class SourceWatch {
     private var nextJudgement = Int64.min
     /// True while the brokers may have been away, so that orders may still be in a spool.
     private var awaitsSpool = false
+    private var statuses: GuessedStatuses
     private var pulls: PullWatch
     /// True while actions wait for a pull. Only `notePulls` sets it, so a replay of files never waits for one.
     private var awaitsPull = false
@@ -79,7 +81,7 @@ package final class SourceWatch {
     /// `records` are those that earlier watches have returned from `takeRecords`. `now` is the wall time in ms.
     package init(_ options: Options, records: [String: String] = [:], now: Int64) {
         self.options = options
-        pulls = PullWatch(records)
+        (statuses, pulls) = (GuessedStatuses(records), PullWatch(records))
         let sources = options.topics.map {
             Source(
                 orders: Flow(.orders, of: $0), clicks: Flow(.clicks, of: $0),
@@ -133,6 +135,7 @@ package final class SourceWatch {
     /// when it occurs.
     package func note(_ outcome: RecordMapper.Outcome, of mapper: RecordMapper, from source: Source?, arrivedAt: Int64?)
     {
+        if let status = mapper.guessedStatus { statuses.note(status, in: mapper.mapping) }
         guard case .rejected = outcome else {
             for case (let kind, let isBackfill, let time?) in mapper.contents {
                 note(kind, at: time, from: isBackfill ? nil : source, arrivedAt: arrivedAt)
@@ -282,6 +285,8 @@ package final class SourceWatch {
         }
     }
 
+    package var guessedStatuses: [GuessedStatus] { statuses.unconfirmed(by: options.mappings) }
+
     package var areActionsHeld: Bool { isHolding == true }
 
     /// The records with which an operator declares all present silences real. If the shop's latest order came from one
@@ -297,6 +302,7 @@ package final class SourceWatch {
     /// Returns the records that have changed since the last call.
     package func takeRecords() -> [Record] {
         var records = flows.filter { exchange(&$0.isUnsaved, with: false) }.map(\.record) + pulls.takeRecords()
+        records += statuses.takeRecords()
         // This record says what the shards were told last, so it waits for the announcements.
         if announcements.isEmpty && exchange(&isUnsaved, with: false) {
             records.append((SourceWatch.ownKey, "\(slot)" + (isHolding.map { $0 ? " 1" : " 0" } ?? "")))

@@ -55,7 +55,7 @@ struct RowEncoder {
         buffer.append(UInt8(ascii: "}"))
         order.value = buffer.array
         // A row without an id is thus one dead letter, and not one at each poll.
-        if order.id.allSatisfy(\.isWhitespace) { order.id = "?\(Digest(of: order.value))" }
+        if order.id.allSatisfy(\.isWhitespace) { order.id = "\(PulledOrder.unnamedPrefix)\(Digest(of: order.value))" }
         return order
     }
 

@@ -60,7 +60,7 @@ package final class SQLSource: PullSource {
         case .timeLimit: "add an index on the column that the query compares with its parameter, or raise 'timeout'"
         case .query where failure.text.contains(/syntax|parameter|[$?]/):
             "correct the query; its parameter is $1 in PostgreSQL and ? in MySQL"
-        case .query where failure.text.contains("round(double precision"):
+        case .query where failure.text.contains(/round\((double precision|real),/):
             "convert the number first, as in ROUND(total::numeric, 2)"
         case .query: "correct the query"
         case .value: "run the query in the database's own client to see the message"

@@ -6,8 +6,6 @@ struct OrderPaging: Equatable {
     /// WooCommerce's status `any` leaves out the trash.
     enum List: String { case any, trash }
 
-    static let pageSize = 100
-
     var list = List.any
     var offset = 0
     /// The orders up to this id have been passed on.
@@ -15,25 +13,25 @@ struct OrderPaging: Equatable {
 
     var position: String { "\(list.rawValue) \(offset) \(lastID)" }
 
-    /// Returns how many orders at the end of this page are to be passed on, and the next page if there is one.
-    /// `total` is the length of the whole list, if the shop states it.
-    func advance(over ids: [Int], total: Int?) throws(PullFailure) -> (newCount: Int, next: OrderPaging?) {
+    /// Returns how many readable orders at the end of this page are to be passed on, and the next page if there is one.
+    func advance(over page: OrderPage) throws(PullFailure) -> (newCount: Int, next: OrderPaging?) {
+        let (ids, count) = (page.orders.compactMap(\.number), page.slots.count)
         guard zip(ids, ids.dropFirst()).allSatisfy({ $0 < $1 }) else { throw .ignoredPaging }
         var next = self
-        if offset > 0 && (ids.first ?? .max) > lastID {
+        if offset > 0 && (page.slots.first??.number ?? .max) > lastID {
             // Orders have left the list, so others may have moved up to before this page.
-            next.offset = max(0, offset - (Self.pageSize - 1))
+            next.offset = max(0, offset - max(1, page.size - 1))
             return (0, next)
         }
         // In a list by id, no id is below its offset. A cache that always returns the first page breaks that rule.
         guard offset <= lastID else { throw .ignoredPaging }
         let newCount = ids.count { $0 > lastID }
         // A short page need not be the last, because WooCommerce drops unreadable orders, and plugins limit pages.
-        let covered = offset + (newCount == 0 ? Self.pageSize : ids.count)
-        if ids.count < Self.pageSize && covered >= total ?? 0 {
+        let covered = offset + (newCount == 0 ? page.size : count)
+        if count < page.size && covered >= page.total ?? 0 {
             return (newCount, list == .any ? OrderPaging(list: .trash) : nil)
         }
-        next.offset += max(1, ids.count - 1)
+        next.offset += max(1, count - 1)
         next.lastID = max(lastID, ids.last ?? 0)
         return (newCount, next)
     }

@@ -4,6 +4,15 @@ import HTTPClient
 extension PullFailure {
     package static let addShopCommand = "rfmd add source woocommerce --url"
     static let ignoredPaging = PullFailure("the shop ignores the paging", remedy: "exempt /wp-json/wc/v3 from caches")
+    package static let tooManyUnreadable = PullFailure(
+        "the shop fails on more than \(PulledOrder.maxUnreadable) orders", remedy: "look at the shop's error log")
+
+    init(noResponse reason: String, wasSent: Bool) {
+        self.init(
+            "the request to the shop failed: \(reason)",
+            remedy: "check the address, and that this machine can reach the shop")
+        mayConcernOneOrder = wasSent
+    }
 
     /// Explains a response of the shop at `url` that does not hold the orders that were requested.
     init(_ response: WebPool.Response, fromShop url: String) {
@@ -11,7 +20,7 @@ extension PullFailure {
         case 200:
             self.init(
                 "the shop sends a page instead of orders",
-                remedy: "end the maintenance mode, or exempt /wp-json from it, and turn off the display of PHP errors")
+                remedy: "end the maintenance mode, or exempt /wp-json from it, and look at the shop's error log")
         case 300..<400:
             self.init(
                 "the shop redirects to \(Self.redirectTarget(of: response, from: url))",
@@ -29,7 +38,7 @@ extension PullFailure {
         case 404:
             self.init(
                 "there is no WooCommerce API at this address (HTTP 404)",
-                remedy: "check the address, that WooCommerce is active, and that Settings > Permalinks is not Plain")
+                remedy: "check the address, and that WooCommerce is active")
         case 429:
             self.init(
                 "the shop limits the requests (HTTP 429)",
@@ -40,6 +49,9 @@ extension PullFailure {
         default: self.init("the shop answers HTTP \(response.status)", remedy: "look at the shop's error log")
         }
         retryAfter = response.retryAfter
+        // A fatal error that follows other output has the status 200.
+        let hasCrashed = response.status >= 500 && response.status != 503 || response.status == 200 && !response.isJSON
+        mayConcernOneOrder = hasCrashed && retryAfter == nil
     }
 
     /// Names only the origin, because the rest of the address may repeat a signed query.

@@ -70,7 +70,9 @@ extension Cockpit {
         let periods = PeriodPair(period.days, earlier: period.days(comparedBy: comparison))
         if period.isRange { shown.use(try rangeBuyers(periods, daily.aggregates)) }
         let guests = GuestRevenue(options.guestSales(), periods, shown)
-        var change = try revenueChange(daily.aggregates, periods, guests)
+        let health = health()
+        let missing = health.pulls.missingOrders(thatCouldChange: periods, daily.aggregates)
+        var change = missing == nil ? try revenueChange(daily.aggregates, periods, guests) : nil
         if let ids = change?.customerIDs {
             change?.names = displayNames(of: ids, daily.aggregates.rules, for: principal) ?? [:]
         }
@@ -87,7 +89,8 @@ extension Cockpit {
                 daily.aggregates.writeFilter(omitting: [.valueAtRisk] + daily.omittedOrders + [.alerts], to: json)
                 write(ordersKnownUntil: daily.aggregates.ordersKnownUntil, to: json)
                 try overview.write(to: json)
-                health().problems.write(to: json)
+                if let missing { json.number("missing_orders", missing) }
+                health.problems.write(to: json)
             }
         }
     }

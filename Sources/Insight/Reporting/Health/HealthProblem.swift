@@ -15,6 +15,8 @@ package struct HealthProblem: Equatable, Sendable {
         case lagHigh = "lag_high"
         case memoryNearlyFull = "memory_nearly_full"
         case pullFailed = "pull_failed"
+        case ordersNotCounted = "orders_not_counted"
+        case statusUnknown = "status_unknown"
         case sourceStopped = "source_stopped"
         case ordersNotUpdated = "orders_not_updated"
         case webhooksMissed = "webhooks_missed"

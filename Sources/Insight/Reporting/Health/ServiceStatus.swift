@@ -17,13 +17,10 @@ package struct ServiceStatus: Equatable, Sendable {
 
     package init(problems: [HealthProblem] = []) { self.problems = problems }
 
-    /// How many orders of the pulls' histories the daemon has read since its start.
-    package var historyOrders: Int64 { pulls.reduce(0) { $0 + $1.ordersRead } }
-
-    /// Whether the daemon runs pulls, and its shards have applied the history of each.
-    package var isHistoryCounted: Bool {
-        if pulls.isEmpty || pulls.contains(where: \.isFetchingHistory) { return false }
-        return daemon.shards.values.allSatisfy { $0.lagRecords == 0 }
+    /// Returns this pull once the shards have applied its history.
+    package func countedHistory(of topic: String) -> PullProgress? {
+        guard daemon.shards.values.allSatisfy({ $0.lagRecords == 0 }) else { return nil }
+        return pulls.first { $0.topic == topic && !$0.isFetchingHistory }
     }
 
     package var encoded: [UInt8] {
@@ -42,6 +39,7 @@ package struct ServiceStatus: Equatable, Sendable {
                 json.string("topic", pull.topic)
                 json.number("orders_read", pull.ordersRead)
                 json.number("polled_at", pull.polledAt)
+                pull.tally.encode(to: json)
             }
         }
     }
@@ -68,7 +66,33 @@ package struct ServiceStatus: Equatable, Sendable {
         pulls = root.elements("pulls").map {
             PullProgress(
                 topic: $0.string("topic") ?? "", ordersRead: $0.whole("orders_read") ?? 0,
-                polledAt: $0.whole("polled_at"))
+                polledAt: $0.whole("polled_at"), tally: PullTally($0))
+        }
+    }
+}
+
+extension PullTally {
+    fileprivate func encode(to json: JSONWriter) {
+        json.object("orders") {
+            for standing in OrderStanding.allCases where orders[standing] != nil {
+                json.number(standing.rawValue, orders[standing])
+            }
+        }
+        json.string("sum", sum)
+        json.number("customers", customers)
+        json.object("missing") { for (day, count) in missing.sorted(by: <) { json.number(String(day), count) } }
+    }
+
+    fileprivate init(_ node: Node) {
+        self.init()
+        (sum, customers) = (node.string("sum") ?? "", node.whole("customers"))
+        for member in node.elements("orders") {
+            if let standing = OrderStanding(rawValue: member.memberName) {
+                orders[standing] = member.integer.map(Int64.init)
+            }
+        }
+        for member in node.elements("missing") {
+            if let day = Int64(member.memberName) { missing[day] = member.integer.map(Int64.init) }
         }
     }
 }

@@ -27,6 +27,8 @@ package struct Addition {
         package let name: String
         package let hasChangedFile: Bool
         package let isPull: Bool
+        /// The topic of the pull, if it is new.
+        package let newPull: String?
         package let notes: [String]
         /// What the user must do at the vendor.
         package let instructions: String
@@ -45,6 +47,8 @@ package struct Addition {
     package var hasOwnIDs: Bool?
     /// The value for the input's `anonymised_orders`.
     package var anonymised: String?
+    /// What a shop's own statuses mean. Each has the form NAME=MEANING.
+    package var statuses: [String] = []
     package var routeKind: String?
     package var url: String?
     /// The names of a webhook's headers, whose values are secrets.
@@ -60,6 +64,7 @@ package struct Addition {
         destination = isSource ? nil : KindName(rawValue: kind)
     }
 
+    package static let statusMeanings = ["counts", "gone", "pending"]
     package static let sqlKinds = ["postgres", "mysql"]
     /// The two parts of a WooCommerce key, in the order in which they are read.
     package static let consumerSecrets: [(key: String, kind: SecretKind, title: String)] = [
@@ -83,7 +88,8 @@ package struct Addition {
         try change.commit()
         return Outcome(
             before: change.before, configuration: configuration, name: name, hasChangedFile: change.changesText,
-            isPull: source.pull != nil, notes: change.notes, instructions: instructions)
+            isPull: source.pull != nil, newPull: source.pull.flatMap { $0.isNew ? $0.topic : nil }, notes: change.notes,
+            instructions: instructions)
     }
 }
 
@@ -100,8 +106,10 @@ package protocol AdditionCaller {
     var isInteractive: Bool { get }
     /// Asks for the value of `anonymised_orders`. Returns nil if nobody can answer.
     func chooseAnonymised() -> String?
-    /// Returns true if nobody can answer.
-    func confirms(_ question: String) -> Bool
+    /// Asks for one of `Addition.statusMeanings`. Returns nil if nobody can answer.
+    func chooseMeaning(ofStatus status: String, suggestion: String?) -> String?
+    /// Returns the suggestion if nobody can answer.
+    func confirms(_ question: String, suggestion: Bool) -> Bool
     func installation(_ settings: Settings?) -> Installation
     /// Whether a daemon runs with this configuration, or has done so.
     func isInstalled(_ configuration: Configuration) -> Bool

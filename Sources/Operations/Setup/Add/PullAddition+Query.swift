@@ -5,10 +5,12 @@ import Intake
 import Model
 import Pull
 import Settings
+import Tables
 import TextIO
 
 extension PullAddition {
     private static let shownRows = 5
+    private static let shownStatuses = 20
     private static let checkedRows = 1_000
 
     func preview(_ source: SQLSource) throws {
@@ -17,24 +19,39 @@ extension PullAddition {
         if request.query != nil { declareUsualFields(among: columns) }
         let configuration = try change.load()
         let preview = try PullPreview(rows.map(\.value), topic: topic, configuration)
+        let translation = Self.caseExpression(for: preview.unknownStatuses)
         if let reason = preview.reasonIfAllAreRejected {
+            change.reporter.result(translation.map { ShellText.escaped($0) + "\n" }.joined())
             throw TextFailure(
                 text: "nothing was changed, because every row would be rejected: \(ShellText.escaped(reason))")
         }
         let zone = source.zone
         var lines = rows.isEmpty ? ["The query returns no rows yet."] : table(of: rows, preview.reports, zone: zone)
-        lines += preview.rejectionNotes(among: "first") + preview.skipNotes(among: "first")
+        lines += preview.rejectionNotes(among: "first") + preview.skipNotes(among: "first") + translation
         if source.endsWithLimit { lines.append("Remove the query's LIMIT, or rfmd will miss the orders beyond it.") }
         if let note = noteOnUnread(columns, configuration) { lines.append(note) }
         lines += [
             "Times without a zone are read in \(zone.name)."
-                + (zone.name == "UTC" ? "" : " If the database stores UTC, add --set pull.zone=UTC."),
-            "A row whose time of change is NULL is fetched only if the query allows for that (docs/orders/sql.md).",
+                + (zone.name == "UTC" ? "" : " If the database stores UTC, add --set pull.zone=UTC.")
         ]
-        change.reporter.result(lines.map { ShellText.escaped($0) + "\n" }.joined())
-        if change.changesText && !change.caller.confirms(isNew ? "Add this source?" : "Change this source?") {
-            throw TextFailure(text: "nothing was changed")
+        if columns.contains("updated_at") {
+            lines.append(
+                "A row whose time of change is NULL is fetched only if the query allows for that (docs/orders/sql.md).")
         }
+        change.reporter.result(lines.map { ShellText.escaped($0) + "\n" }.joined())
+        if change.changesText { try confirm(preview) }
+    }
+
+    /// Returns the lines that show how the query can translate these statuses.
+    private static func caseExpression(for statuses: [String]) -> [String] {
+        if statuses.isEmpty { return [] }
+        let branches = statuses.prefix(shownStatuses).map {
+            "    WHEN '\($0.replacing("'", with: "''"))' THEN '\(StatusWords.mappingStatus($0) ?? "?")'"
+        }
+        return [
+            "Translate the statuses in the query, with your own column in place of COLUMN. Check that each gets 'counts' if",
+            "such an order is paid, 'gone' if it is cancelled, or else 'pending':", "  CASE CONCAT(COLUMN)",
+        ] + branches + ["    ELSE CONCAT(COLUMN) END AS status"]
     }
 
     private func firstRows(of source: SQLSource) throws(PullFailure) -> [PulledOrder] {
@@ -64,6 +81,7 @@ extension PullAddition {
 
     private func table(of rows: [PulledOrder], _ reports: [RecordReport], zone: ZoneTable) -> [String] {
         let cells = zip(rows, reports).prefix(Self.shownRows).map { row, report -> [String] in
+            if case .rejected = report.outcome { return [row.id, "", "", "", "", "rejected"] }
             guard case .event = report.outcome else { return [row.id, "", "", "", "", report.category] }
             func cell(_ name: String) -> String { report.lines.first { $0.name == name }?.value ?? "" }
             let local = CivilTime.parse(cell("time")).map(zone.local)

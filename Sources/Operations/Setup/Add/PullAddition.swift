@@ -1,9 +1,12 @@
 // The part of `rfmd add source` that lets rfmd fetch an input's orders: the entry under `pull`, its secrets, and a trial.
 import Codec
 import Config
+import Intake
 import Model
 import Pull
 import Settings
+import Tables
+import TextIO
 import Threads
 
 struct PullAddition {
@@ -80,7 +83,8 @@ struct PullAddition {
             ]
         }
         // A stored key never goes to a new address. Somebody who only repeats the address wants to enter a new key.
-        let givesOnlyAddress = request.url != nil && request.assignments.isEmpty && request.anonymised == nil
+        let givesOnlyAddress =
+            request.url != nil && request.assignments.isEmpty && request.anonymised == nil && request.statuses.isEmpty
         let isRenewed = hasNewAddress || givesOnlyAddress && change.caller.isInteractive
         return Addition.consumerSecrets.map { key, kind, title in
             // What --set names, such as a credential, is not a stored key.
@@ -115,7 +119,33 @@ struct PullAddition {
 
     private func describe(_ shop: WooCommerceAPI.Overview, _ trial: Configuration) throws {
         if isNew { change.notes += introduction(orderCount: shop.orderCount, every: trial.settings.pulls[index].every) }
-        change.notes += try PullPreview(shop.newestOrders, topic: topic, trial).rejectionNotes(among: "latest")
+        if change.caller.isInteractive { try askAboutStatuses(of: shop, trial) }
+        let preview = try PullPreview(shop.newestOrders, topic: topic, change.load())
+        let notes = preview.rejectionNotes(among: "latest")
+        guard isNew && preview.areMostRejected else {
+            change.notes += notes
+            return
+        }
+        change.reporter.result(notes.map { ShellText.escaped($0) + "\n" }.joined())
+        try confirm(preview)
+    }
+
+    private func askAboutStatuses(of shop: WooCommerceAPI.Overview, _ trial: Configuration) throws {
+        let newest = shop.newestOrders.compactMap { Document.reading($0) { $0.string("status") }.flatMap(\.self) }
+        // The format skips baskets before it looks at their status.
+        let statuses = Set(shop.statuses + newest).subtracting(["checkout-draft", "auto-draft"])
+        for status in statuses.sorted() where trial.pulls[index].mapping.guesses(status) {
+            let suggestion = StatusWords.mappingStatus(status)
+            guard let meaning = change.caller.chooseMeaning(ofStatus: status, suggestion: suggestion) else { return }
+            try change.setStatus("\(status)=\(meaning)", ofInput: topic)
+        }
+    }
+
+    func confirm(_ preview: PullPreview) throws {
+        let question = isNew ? "Add this source?" : "Change this source?"
+        if change.caller.confirms(question, suggestion: !preview.areMostRejected) { return }
+        let reason = ", because most orders would be rejected. To go on all the same, add --yes"
+        throw TextFailure(text: "nothing was changed" + (change.caller.isInteractive ? "" : reason))
     }
 
     private func introduction(orderCount: Int?, every: Int64) -> [String] {

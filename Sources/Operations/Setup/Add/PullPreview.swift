@@ -1,4 +1,5 @@
 // Maps some of a source's orders as the intake would map its history, so that `rfmd add` can show the result beforehand.
+import Codec
 import Config
 import Model
 import Offline
@@ -25,8 +26,20 @@ struct PullPreview {
     }
 
     private var rejections: [String] {
-        reports.compactMap { if case .rejected = $0.outcome { $0.explanation } else { nil } }
+        reports.compactMap { report in
+            guard case .rejected(let rejection, _) = report.outcome else { return nil }
+            return rejection.unknownStatus.map { "the status '\($0)' is unknown" } ?? report.explanation
+        }
     }
+
+    var unknownStatuses: [String] {
+        let found = reports.compactMap {
+            if case .rejected(let rejection, _) = $0.outcome { rejection.unknownStatus } else { nil }
+        }
+        return Set(found).sorted()
+    }
+
+    var areMostRejected: Bool { 2 * rejections.count > reports.count }
 
     var reasonIfAllAreRejected: String? { rejections.count == reports.count ? rejections.first : nil }
 

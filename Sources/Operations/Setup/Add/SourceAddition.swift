@@ -60,6 +60,7 @@ struct SourceAddition {
         try checkChoiceOfIDs()
         let route = pull == nil ? try addRoute() : nil
         try change.applySettings(to: entry, route: route?.entry, pull: pull?.entry)
+        for answer in request.statuses { try change.setStatus(answer, ofInput: topic) }
         try pull?.secrets.forEach(change.refer)
         if let route { try change.refer(to: route.secret) }
         if route == nil && pull == nil && request.givenSecrets.contains(.key) {
@@ -220,7 +221,7 @@ struct SourceAddition {
     private func addRoute() throws -> Route? {
         let existing = routes.firstIndex { $0.path.value == path && $0.topic.value == topic }
         // Changing a setting gives no route to an input that something else fills.
-        let changesSetting = !request.assignments.isEmpty || request.anonymised != nil
+        let changesSetting = !request.assignments.isEmpty || request.anonymised != nil || !request.statuses.isEmpty
         let wantsRoute = existingInput == nil || request.name != nil || !changesSetting
         let kindName =
             request.routeKind ?? existing.map { routes[$0].kind.value } ?? (wantsRoute ? change.kind : nil)

@@ -443,7 +443,7 @@ final class IntakeAssignment {
         (status.sources, status.lag) = records.inputs.lag(member.source)
         status.oldestPendingTimestamp = status.lag == 0 ? nil : records.oldestTimestamp ?? readUntil
         (status.problem, status.flows) = (blockedReason, mapper.watch.status)
-        status.areActionsHeld = mapper.watch.areActionsHeld
+        (status.areActionsHeld, status.guessedStatuses) = (mapper.watch.areActionsHeld, mapper.watch.guessedStatuses)
         identity?.describe(in: &status)
         if let stalled = identity?.stalledEvent(now: ports.clock.unconfirmedNow(), elapsed: now) {
             ports.observer.observe(stalled, worker: IntakeAssignment.workerNumber)

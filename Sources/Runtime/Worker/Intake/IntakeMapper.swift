@@ -85,7 +85,7 @@ final class IntakeMapper {
         let (usedBefore, source) = (used, watch[partition.topic])
         defer { reporter.countUsed(partition.topic, records: used - usedBefore) }
         identity?.router.consents?.leap = now.leap
-        mapper.hasPulledHistory = (watch.pullMarks[partition.topic]?.polledAt ?? 0) != 0
+        mapper.hasPulledHistory = watch.pullMarks[partition.topic]?.polledAt != nil
         for (count, record) in records.enumerated() {
             // Another thread fetched the records, so they are not in this processor's cache.
             if count + 4 < records.count, let value = records[records.startIndex + count + 4].value {

@@ -119,6 +119,7 @@ package struct IntakeStatus: Sendable, Equatable {
     package var flows: [Flow.Status] = []
     /// Whether actions wait because orders may be missing.
     package var areActionsHeld = false
+    package var guessedStatuses: [GuessedStatus] = []
 
     package init() {}
 }

@@ -90,7 +90,7 @@ package final class RecordApplier {
     private var latestCollectedTime: Int64?
     /// How far the local clock may run behind before records are rejected, in ms. One day is more than any time zone
     /// error.
-    static let clockTolerance: Int64 = 86_400_000
+    package static let clockTolerance: Int64 = 86_400_000
 
     package init(engine: Engine, version: Version, controlTopic: String? = nil) {
         (self.controlTopic, controlInput) = (controlTopic, version.mappings.firstIndex { $0.topic == controlTopic })

@@ -2,9 +2,11 @@
 import Codec
 import Folders
 import Hosting
+import Intake
 import Model
 import Processes
 import Reporting
+import TextIO
 import Worker
 
 extension DaemonMetrics {
@@ -18,7 +20,7 @@ extension DaemonMetrics {
         status.daemon = report
         status.sources = SourcesReport(intake?.intake)
         status.problems = loadProblems(status.daemon) + unserved.problems + clockProblems + ruleProblems + otherProblems
-        status.problems += (status.sources?.problems ?? []) + (backups?.problems ?? [])
+        status.problems += (status.sources?.problems ?? []) + statusProblems + (backups?.problems ?? [])
         let reasons = RejectionReason.allCases.sorted { $0.name < $1.name }
         for (topic, counts) in countsByTopic {
             for reason in reasons where counts.records[reason] > 0 {
@@ -78,6 +80,18 @@ extension DaemonMetrics {
         let text = "customers are evaluated as of \(CivilTime.text(latest)), which is ahead of the clock"
         let remedy = "correct the clock or, if it is right, stop rfmd and run 'rfmd recount --keep-orders'"
         return [HealthProblem(.stateAhead, text, remedy: remedy)]
+    }
+
+    private var statusProblems: [HealthProblem] {
+        (intake?.intake?.guessedStatuses ?? []).map { status in
+            let options = ShellText.line(["--topic", status.topic, "--status", "\(status.name)=counts"])
+            return HealthProblem(
+                .statusUnknown,
+                "orders of '\(status.topic)' have the unknown status '\(ShellText.escaped(status.name))', and count only if they have been paid",
+                remedy:
+                    "if they are sales, run: rfmd add source woocommerce \(options) (write =gone if they are cancelled, or =pending if they are unpaid)"
+            )
+        }
     }
 
     private var ruleProblems: [HealthProblem] {
