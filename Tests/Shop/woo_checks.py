@@ -62,6 +62,16 @@ def failing_pull(topic: str) -> Check:
     return failing_pulls
 
 
+def named_problems(*phrases: str) -> Check:
+    """Returns a check that the status has these words."""
+
+    def named(site: WooInstallation, _: WooLedger) -> Iterator[str]:
+        status = site.execute("rfmd status --json --config rfmd.yaml")[1]
+        yield from (f"the status lacks {phrase!r}: {status}" for phrase in phrases if phrase not in status)
+
+    return named
+
+
 def erased_from_now(site: WooInstallation) -> Check:
     """Returns a check that the pulled inputs get no further record of an erased person."""
     earlier = {(record.topic(), record.partition(), record.offset()) for record in site.topics.read(PULLED)}

@@ -27,6 +27,7 @@ from woo_checks import (
     TOTALS,
     erased_from_now,
     failing_pull,
+    named_problems,
     problem,
     tiers_from_now,
     top_tenth,
@@ -424,6 +425,24 @@ class Story:
         site.skip_to_poll()
         self.audit.only(*TOTALS, erased_orders, problem(None), win_backs)
 
+    def break_plugin(self) -> None:
+        """No webhook reports these two orders. The shop fails on the first, and a plugin has shipped the second."""
+        shop, site = self.shop, self.site
+        site.report.begin("A plugin adds a status, and fails on one order")
+        with self.trading_between_polls():
+            broken, shipped = (shop.pay_by_transfer(self.recent[index]) for index in (18, 19))
+            shop.api.broken.add(broken.id)
+            shop.api.documents[shipped.id] |= {
+                "status": "shipped", "date_paid_gmt": shop.api.documents[shipped.id]["date_created_gmt"]}
+        site.skip_to_poll()
+        self.audit.only(named_problems(f"1 order of '{SOURCE}' ({broken.id})", "the unknown status 'shipped'"))
+        shop.api.broken.clear()
+        rereads = site.services["serve"].log.count("pass=reread")
+        site.run("rfmd add source woocommerce --status shipped=counts")
+        site.wait_for("the reread", lambda: site.services["serve"].log.count("pass=reread") > rereads)
+        site.settle()
+        self.audit.only(*TOTALS, problem(None), win_backs)
+
     def trade_at_till(self, till: Till) -> None:
         """rfmd and the database both crash before a poll has seen these deeds."""
         site = self.site
@@ -487,6 +506,7 @@ def tell(site: WooInstallation, options: argparse.Namespace) -> None:
         story.add_pull()
         story.add_till(till)
         story.trade_with_pull()
+        story.break_plugin()
         story.trade_at_till(till)
         story.lose_api()
     site.report.begin(f"The end: {len(story.ledger.buyers())} buyers, {len(story.ledger.mails)} win-backs")
