@@ -56,6 +56,12 @@ import Testing
         #expect(outcome.passed && outcome.statistics.intakes > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// The last owner of this run's shard replays for longer than the idle period.
+    @Test func inputsAreEmptiedOnlyAfterAReplay() {
+        let outcome = Simulation.run(7_702_514_459_217)
+        #expect(outcome.passed, "\(outcome.violations)")
+    }
+
     /// The last timers of this run need two slices.
     @Test func anUninterruptedRunFiresEveryDueTimer() {
         let outcome = Simulation.run(1_130_002_683)

@@ -121,6 +121,13 @@ public enum Simulation {
             guard runIdlePeriod(until: limit + 120_000) else { return }
             // After an idle period, recovery must not need any record from the inputs.
             if faults.keepsSnapshots && scheduler.random.one(in: 2) {
+                // A shard that has just moved may have replayed throughout that period.
+                if faults.isAnyShardReplaying {
+                    guard runScheduler(until: scheduler.now + 120_000, { !faults.isAnyShardReplaying }) else {
+                        return report("a replay did not end: \(progressSummary)")
+                    }
+                    guard runIdlePeriod(until: scheduler.now + 120_000) else { return }
+                }
                 let limit = scheduler.now + 240_000
                 // Once the inputs are empty, recovery needs a snapshot of the final state. If no snapshot or copy
                 // fell due during the idle period, the processes must stop gracefully, which writes one.

@@ -430,6 +430,10 @@ final class FaultInjector {
     /// True if none of this run's faults can destroy a completed snapshot.
     var keepsSnapshots: Bool { options.faults.allSatisfy { ![.wipe, .bitRot, .misnamedFile].contains($0) } }
 
+    var isAnyShardReplaying: Bool {
+        alive.flatMap(\.workers).contains { $0.status.shards.contains(where: \.isReplaying) }
+    }
+
     /// Stops every process gracefully, and starts no new one until `emptyInputs` is called.
     func stopUntilInputsAreEmpty() {
         areStartsBlocked = true
