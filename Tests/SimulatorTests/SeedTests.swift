@@ -62,6 +62,14 @@ import Testing
         #expect(outcome.passed, "\(outcome.violations)")
     }
 
+    /// In these runs, new rules are deployed before the first fit, while the shard's owner keeps the old ones.
+    @Test(arguments: [7_702_514_455_677, 7_702_514_459_798] as [UInt64]) func theFirstFitServesTheOwnersRules(
+        seed: UInt64
+    ) {
+        let outcome = Simulation.run(seed)
+        #expect(outcome.passed, "make simulate SEED=\(seed): \(outcome.violations)")
+    }
+
     /// The last timers of this run need two slices.
     @Test func anUninterruptedRunFiresEveryDueTimer() {
         let outcome = Simulation.run(1_130_002_683)

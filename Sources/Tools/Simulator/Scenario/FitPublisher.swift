@@ -21,8 +21,9 @@ final class FitPublisher {
 
     /// In a run with `OwnFits`, the true time at which the attempt at the first fit ended.
     private(set) var firstAttemptAt: Int64?
-    /// The rule set that the operator has deployed last.
-    private var rules: Int
+    /// The rule sets that the operator has deployed. The first fit serves them all, because the daemon that makes it
+    /// uses its own rules, and any process may own a shard.
+    private var deployed: [Int]
 
     /// Returns true if this seed's rules need fits, which is the case for one seed in three. The random stream number
     /// was chosen so that regression seeds that found a bug without fits still run without them
@@ -33,7 +34,7 @@ final class FitPublisher {
         self.world = world
         random = SeededRandom(world.options.seed, 50)
         statistics = world.versions.flatMap { (try? $0.ruleset().statistics) ?? [] }
-        rules = world.options.rules[0]
+        deployed = [world.options.rules[0]]
         guard world.options.hasFits else { return }
         if let ownFits = world.options.ownFits {
             let delay = random.int64(0...world.options.chaosMilliseconds * 2 / 3)
@@ -50,7 +51,7 @@ final class FitPublisher {
     private func endFirstAttempt(_ outcome: OwnFits.Outcome) {
         if outcome == .silence { return }
         if outcome == .fit {
-            var fit = makeFit(of: compiled(rules).rules.statistics)
+            var fit = makeFit(of: deployed.flatMap { compiled($0).rules.statistics })
             fit.isSilent = true
             putInForce(FitRecord(fit, publishedAt: world.scheduler.now))
         }
@@ -62,7 +63,7 @@ final class FitPublisher {
     /// Acts as a reload does in a run with `OwnFits`, before the rule set `next` replaces `current`.
     func extend(for next: Int, after current: Int) {
         guard world.options.ownFits != nil else { return }
-        rules = next
+        deployed.append(next)
         let newer = makeFit(of: statistics)
         let (fits, now) = (world.published.fits, world.scheduler.now)
         guard
