@@ -29,7 +29,7 @@ INDEX, API = "/wp-json/", "/wp-json/wc/v3"
 OAUTH = {"oauth_consumer_key", "oauth_nonce", "oauth_signature", "oauth_signature_method", "oauth_timestamp"}
 PARAMETERS = {
     "status", "orderby", "order", "per_page", "page", "offset", "modified_after", "dates_are_gmt", "_fields", "_",
-    "rest_route"}
+    "rest_route", "exclude"}
 # Every error's body has these words, so that a test can see whether rfmd quotes it.
 BODY_TEXT = "words of the shop"
 
@@ -258,6 +258,7 @@ class WooCommerce(Orders):
             return ("trash" if order.is_trashed else order.status) in statuses
 
         orders = [order for order in self.orders.values() if has_status(order) and order.modified > after]
+        orders = [order for order in orders if str(order.id) not in query.get("exclude", "").split(",")]
         # The database returns ties in any order.
         random.Random(len(self.requests)).shuffle(orders)
         field = {"id": "id", "date": "placed", "modified": "modified"}[query.get("orderby", "date")]

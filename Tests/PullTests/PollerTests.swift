@@ -139,6 +139,14 @@ private func order(_ text: String, placed: Int64 = -day, modified: Int64? = nil)
         #expect(rig.problems == [])
     }
 
+    @Test func aPollFindsARepeatedIDWhoseFirstRowIsUnchanged() throws {
+        let rig = try PollerRig(orders: [order("1 north", placed: -minute)])
+        try rig.run()
+        rig.source.orders.append(order("1 south", placed: -minute))
+        #expect(try rig.run(after: minute) + rig.run(after: minute) == [])
+        #expect(rig.problems.count == 1)
+    }
+
     /// 700 of these orders fill a batch of 2 MiB.
     @Test func aPartThatFailsInItsSecondBatchLosesAndRepeatsNothing() throws {
         let padding = String(repeating: "x", count: 3_000 - order("1000 ").value.count)

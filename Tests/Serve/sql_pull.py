@@ -286,6 +286,27 @@ def test_a_till_that_reuses_its_numbers_stops_the_pull(_shop: Shop, till: SQLTil
 
 
 @on_both_servers
+def test_ids_that_change_in_the_table_stop_the_pull(_shop: Shop, till: SQLTill) -> None:
+    till.database.run(insertion([till.note(card, days_ago=90 - 2 * card) for card in range(1, 31)]))
+    till.start(query=f"SELECT {select_list()} FROM receipts")
+    till.check()
+    written = till.written()
+    till.database.run("UPDATE receipts SET id = id + 5000")
+    till.await_failure("so the orders would count twice")
+    expect(till.written(), written)
+
+
+@on_both_servers
+def test_a_wider_query_with_only_days_raises_no_question(_shop: Shop, till: SQLTill) -> None:
+    receipts, day = till.sell([1, 2, 3], days_ago=9), "CAST(sold AS DATE)"
+    till.start(query=till.query("card < 3", occurred_at=day))
+    till.await_polls()
+    till.database.run(deletion(receipts[:1]))
+    reload_and_reread(till, query=till.query(occurred_at=day))
+    till.check()
+
+
+@on_both_servers
 def test_a_post_dated_row_counts_when_its_time_has_come(shop: Shop, till: SQLTill) -> None:
     """The query compares only the time of change, so no poll lists the row when it is due."""
     shop.use_clock()

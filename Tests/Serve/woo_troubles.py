@@ -36,7 +36,7 @@ def test_a_new_rate_counts_the_foreign_orders(shop: Shop) -> None:
         woo.fill(200)
         woo.missing = {woo.place(ANN, 700, at=woo.ago(days), currency="USD") for days in (200, 201, 202)}
         woo.start()
-        woo.await_problem("cannot count 3 orders", "add a rate", NOT_COUNTED)
+        woo.await_problem("cannot count 3 orders", "no rate for USD", NOT_COUNTED)
         woo.await_ledger()
         assert "missing_orders" not in ask_cockpit(shop, "/v1/overview")
         woo.missing |= {woo.place(BEN, 900, at=woo.ago(9), modified=woo.clock(), currency="USD") for _ in range(2)}
@@ -74,8 +74,9 @@ def test_a_post_dated_order_is_looked_up_when_it_is_due(shop: Shop) -> None:
     with PulledShop(shop, moves_time=True) as woo:
         woo.fill(5)
         woo.place(ANN, 700, at=woo.ago(-1), modified=woo.ago(1))
+        woo.place(BEN, 700, at=woo.ago(-9), modified=woo.ago(1), status="cancelled")
         woo.start()
-        woo.await_problem("in the future", kind=NOT_COUNTED)
+        woo.await_problem("cannot count 1 order", "in the future", NOT_COUNTED)
         shop.clock.skip(DAY)
         woo.check()
         expect(woo.rereads(), 0)
@@ -107,6 +108,8 @@ def test_pruned_orders_keep_counting(shop: Shop) -> None:
         woo.await_reread()
         woo.check()
         assert "code=pull_failed" not in shop.log
+        orders = sum(count for count, _ in woo.ledger().values())
+        shop.wait_for("the tally", lambda: f"{orders} orders count" in shop.rfmd("status", None))
 
 
 def lose_all_orders(woo: PulledShop) -> dict:
@@ -190,7 +193,7 @@ def test_migrated_orders_do_not_count_twice(shop: Shop) -> None:
         woo.check()
         written = woo.written()
         woo.orders = {
-            id + 500: dataclasses.replace(order, id=id + 500, modified=int(woo.clock()))
+            id + 500: dataclasses.replace(order, id=id + 500, placed=order.placed + HOUR, modified=int(woo.clock()))
             for id, order in woo.orders.items()}
         woo.await_problem("'11' to '511', so the orders would count twice")
         expect(woo.written(), written)
@@ -245,6 +248,35 @@ def test_broken_items_are_skipped_named_and_retried(shop: Shop) -> None:
         woo.fails_only_on_items, woo.fault = True, "forced_notice"
         woo.ids = iter(range(11, 10**6, 1_000))
         skip_and_repair(woo)
+
+
+def test_a_second_broken_order_is_not_taken_for_the_first(shop: Shop) -> None:
+    with PulledShop(shop, moves_time=True) as woo:
+        woo.fill(5)
+        woo.start()
+        woo.check()
+        for email in ANN, BEN:
+            shop.clock.skip(2 * HOUR)
+            woo.await_poll()
+            with woo.lock:
+                woo.broken.add(woo.place(email, 700))
+            await_named(woo)
+        start = len(woo.requests)
+        for _ in range(5):
+            woo.await_poll()
+        assert len(woo.requests) - start < 30, "the polls have halved their page again"
+
+
+def test_deleting_broken_orders_lets_the_pull_continue(shop: Shop) -> None:
+    with PulledShop(shop) as woo:
+        woo.broken = woo.missing = set(woo.fill(120)[10:115:5])
+        woo.start()
+        woo.await_problem("fails on more than 20 orders")
+        for id in sorted(woo.broken)[:20]:
+            woo.delete(id)
+            woo.broken.remove(id)
+        woo.check()
+        await_named(woo)
 
 
 def test_a_broken_order_far_from_others_is_still_reported(shop: Shop) -> None:
@@ -370,6 +402,20 @@ def test_an_unknown_status_is_named_until_it_is_confirmed(shop: Shop) -> None:
         woo.check()
         await_no_problem(woo)
         expect_words(shop.rfmd("add source woocommerce --status shipped", 64), "shipped=counts")
+
+
+def test_an_order_that_is_unpaid_again_stops_counting(shop: Shop) -> None:
+    with PulledShop(shop) as woo:
+        ids, quote = woo.fill(10), woo.place(BEN, 900, at=woo.ago(20), status="quote")
+        woo.start()
+        shop.rfmd("add source woocommerce --status quote=counts")
+        woo.exceptions[BEN] = (1, woo.orders[quote].cents)
+        woo.check()
+        shop.rfmd("add source woocommerce --status quote=pending")
+        woo.exceptions.clear()
+        for status in "on-hold", "completed":
+            woo.edit(ids[0], status=status)
+            woo.check()
 
 
 def test_a_webhooks_unknown_status_is_named_too(shop: Shop) -> None:

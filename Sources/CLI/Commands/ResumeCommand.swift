@@ -59,7 +59,9 @@ enum ResumeCommand {
             try invocation.confirm(
                 answer == .keep
                     ? "Shall the known orders keep counting, beside those that the source has now?"
-                    : "Shall rfmd follow the source, and forget what it knew of these orders?")
+                    : failure.answers.contains(.keep)
+                        ? "Shall these orders stop counting?"
+                        : "Are these the same orders, whose times have only been corrected?")
             try PullQuestion(plan).give(answer)
             printOut("The pull continues.\n")
         }

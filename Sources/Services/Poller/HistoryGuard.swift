@@ -22,36 +22,46 @@ struct HistoryGuard {
 
     // MARK: Before a batch
 
-    func check(_ batch: [(order: PulledOrder, row: PulledOrderStore.Row?)], passBeganAt: Int64?) throws(PullFailure) {
-        let moved = batch.compactMap { order, row -> (id: String, from: Int64, distance: Int64)? in
+    func check(_ batch: [(order: PulledOrder, row: PulledOrderStore.Row?)], _ reading: Reading, passBeganAt: Int64?)
+        throws(PullFailure)
+    {
+        let moved = batch.compactMap { order, row -> (id: String, from: Int64, distance: Int64, wasKept: Bool)? in
             guard !order.isUnreadable, row?.mayCount == true, let old = row?.placedAt, let new = order.placedAt,
                 old != new
             else { return nil }
-            return (order.id, old, abs(new - old))
+            return (order.id, old, abs(new - old), row?.state == .kept)
         }
-        if let furthest = moved.max(by: { $0.distance < $1.distance }), question.answer != .drop {
+        if let furthest = moved.max(by: { $0.distance < $1.distance }), !question.answers.contains(.drop) {
             if Self.isMany(moved.count, of: try onDisk(store.countedOrders())) { throw .changed(example: furthest.id) }
             // A relaunched shop reuses its ids one at a time. It has also lost the orders around each, which an edit has not.
             if furthest.distance > CivilTime.millisecondsPerDay {
-                let neighbours = try onDisk(store.orders(near: furthest.from, limit: Self.sampleSize))
+                let neighbours = try onDisk(
+                    store.orders(near: furthest.from, includingKept: furthest.wasKept, limit: Self.sampleSize))
                 if try lostOrders(ifManyOf: neighbours) != nil { throw .changed(example: furthest.id) }
             }
         }
-        if source is any DeletingSource { try checkTwins(of: batch.filter { $0.row == nil }.map(\.order), passBeganAt) }
+        // `checkQuery` has checked the history of a query.
+        if reading.purpose == .history && !(source is any DeletingSource) { return }
+        let yesterday = reading.time - CivilTime.millisecondsPerDay
+        let late = batch.filter { $0.row == nil && !$0.order.isUnreadable && $0.order.placedAt ?? .max < yesterday }
+        try checkTwins(
+            of: late.prefix(Self.sampleSize).map(\.order),
+            unseenSince: reading.purpose == .poll ? .max : passBeganAt ?? .max)
     }
 
-    /// A shop that was migrated has its old orders under new ids, but with their times.
-    private func checkTwins(of new: [PulledOrder], _ passBeganAt: Int64?) throws(PullFailure) {
+    /// A source that was migrated has its old orders under new ids, but with their times, perhaps in another zone.
+    private func checkTwins(of new: [PulledOrder], unseenSince time: Int64) throws(PullFailure) {
+        guard Self.isMany(new.count, of: new.count), !question.answers.contains(.keep) else { return }
         var twins: [(old: PulledOrderStore.Order, new: String)] = []
-        for order in new where !order.isUnreadable && twins.count < Self.sampleSize {
-            guard let placedAt = order.placedAt,
-                let old = try onDisk(store.order(placedAt: placedAt, unseenSince: passBeganAt ?? .max)),
+        for order in new {
+            guard
+                let old = try onDisk(
+                    store.twin(placedAt: order.placedAt ?? 0, within: Self.largestZoneShift, unseenSince: time)),
                 !twins.contains(where: { $0.old.id == old.id })
             else { continue }
             twins.append((old, order.id))
         }
-        guard Self.isMany(twins.count, of: new.count), question.answer == nil,
-            let lost = try lostOrders(ifManyOf: twins.map(\.old)),
+        guard Self.isMany(twins.count, of: new.count), let lost = try lostOrders(ifManyOf: twins.map(\.old)),
             let twin = twins.first(where: { lost.contains($0.old.id) })
         else { return }
         throw .renamed(twin.old.id, to: twin.new)
@@ -61,14 +71,17 @@ struct HistoryGuard {
 
     /// Decides which of the orders that a shop's reread has not come across keep counting. The rest are looked up.
     func checkMissingOrders(unseenSince beganAt: Int64) throws(PullFailure) {
-        let (recent, answer) = (beganAt - Self.prunedAge, question.answer)
-        let missing = try onDisk(store.countedOrders(placedSince: recent, unseenSince: beganAt))
-        if answer == nil, Self.isMany(missing, of: try onDisk(store.countedOrders(placedSince: recent))) {
+        let (recent, answers) = (beganAt - Self.prunedAge, question.answers)
+        let missing = try onDisk(store.missingOrders(placedSince: recent, unseenSince: beganAt))
+        let total = try onDisk(store.countedOrders(placedSince: recent))
+        if answers.isEmpty && Self.isMany(missing.counted, of: total) {
             // The shop also leaves orders out of its lists, as when the plugin of their status is switched off.
             let sample = try onDisk(store.sample(placedSince: recent, unseenSince: beganAt, limit: Self.sampleSize))
-            if try lostOrders(ifManyOf: sample) != nil { throw .vanished(count: missing) }
+            if try lostOrders(ifManyOf: sample) != nil { throw .vanished(count: missing.counted) }
         }
-        try onDisk(store.keepOrders(unseenSince: beganAt, placedBefore: answer == .keep ? nil : recent))
+        // Unjudged orders may be sales, but they are more often the trash that the shop has emptied, so nobody is asked.
+        let keepsAll = answers.contains(.keep) || Self.isMany(missing.unjudged, of: total)
+        try onDisk(store.keepOrders(unseenSince: beganAt, placedBefore: keepsAll ? nil : recent))
     }
 
     /// Returns the ids that the source no longer has with these times, if they are many.
@@ -115,18 +128,18 @@ struct HistoryGuard {
                         store.database.run("REPLACE INTO added VALUES (?, ?)", .number(placedAt), .text(order.id)))
                 }
             }
-            if question.answer == nil {
-                if Self.isMany(moved.count, of: try onDisk(store.countedOrders())) {
-                    throw .changed(example: moved.example)
-                }
-                if let (old, new) = try onDisk(renamedOrder(in: reading)) { throw .renamed(old, to: new) }
+            if !question.answers.contains(.drop), Self.isMany(moved.count, of: try onDisk(store.countedOrders())) {
+                throw .changed(example: moved.example)
+            }
+            if !question.answers.contains(.keep), let (old, new) = try onDisk(renamedOrder(in: reading)) {
+                throw .renamed(old, to: new)
             }
             try onDisk(store.database.execute("DROP TABLE added"))
         }
     }
 
     /// Orders may vanish into an archive, and a wider query adds others, so only a new order with the very time of a
-    /// vanished one is taken for a renamed one. If all known orders have vanished, the edit may have moved the times too,
+    /// vanished one is taken for a renamed one, unless a remaining order shares that time, as with a day. If all known orders have vanished, the edit may have moved the times too,
     /// so they need only be within a day.
     private func renamedOrder(in reading: Reading) throws(DatabaseFailure) -> (old: String, new: String)? {
         let remaining = try store.database.number(
@@ -142,7 +155,8 @@ struct HistoryGuard {
         try store.database.rows(
             "SELECT orders.id, added.id FROM orders CROSS JOIN added "
                 + "WHERE added.placed BETWEEN orders.placed - ? AND orders.placed + ? "
-                + "AND reading <> ? AND orders.\(PulledOrderStore.isNamed) LIMIT 1",
+                + "AND reading <> ?3 AND orders.\(PulledOrderStore.isNamed) "
+                + "AND orders.placed NOT IN (SELECT placed FROM orders WHERE reading = ?3 AND placed IS NOT NULL) LIMIT 1",
             .number(distance), .number(distance), .number(reading.id)
         ) { (old: $0.text(0), new: $0.text(1)) }.first
     }

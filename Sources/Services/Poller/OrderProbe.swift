@@ -12,7 +12,7 @@ import Worker
 
 /// What becomes of one reading of an order.
 struct Verdict {
-    var standing: OrderStanding
+    var outcome: OrderOutcome
     /// The amount after refunds, in minor units of the base currency.
     var net: Int64 = 0
     /// Why an order that will be retried does not count. It holds nothing about the customer.
@@ -50,8 +50,9 @@ final class OrderProbe {
             identity: configuration.identity, erasure: configuration.erasure, erased: erased.list)
     }
 
-    /// Returns nil if the order may be that of an erased person. `now` is the time that its record would get.
-    func judge(_ order: PulledOrder, now: Int64) -> Verdict? {
+    /// Returns nil if the order may be that of an erased person. `mayCount` says whether an earlier record may
+    /// have made it count, and `now` is the time that its record would get.
+    func judge(_ order: PulledOrder, mayCount: Bool, now: Int64) -> Verdict? {
         // The mapper borrows the value.
         order.value.withUnsafeBytes { value in
             var record = SourceRecord(topic: input, partition: 0, offset: 0, timestamp: now, key: nil, value: value)
@@ -59,14 +60,14 @@ final class OrderProbe {
             let outcome = mapper.read(record)
             if mayBeErased(outcome) { return nil }
             switch outcome {
-            case .events: return judgeEvents(now: now)
+            case .events: return judgeEvents(mayCount: mayCount, now: now)
             case .skipped(.pending): return unpaid
-            case .skipped(.anonymousCustomer): return Verdict(standing: .withoutCustomer)
-            case .skipped, .waiting: return Verdict(standing: .skipped)
+            case .skipped(.anonymousCustomer): return Verdict(outcome: .withoutCustomer)
+            case .skipped, .waiting: return Verdict(outcome: .skipped)
             case .rejected(let rejection):
-                // This mapper knows no owners. The intake must get every anonymised order of a history, to spare it.
+                // Only the intake knows whose order this is, as it must for an anonymised one.
                 let needsOwner = mapper.hasReadErasure || rejection.unknownOrder != nil
-                return needsOwner ? Verdict(standing: .withoutCustomer) : Self.verdict(rejection)
+                return needsOwner ? Verdict(outcome: .withoutCustomer) : Self.verdict(rejection)
             }
         }
     }
@@ -81,11 +82,11 @@ final class OrderProbe {
         }
     }
 
-    private var unpaid: Verdict { Verdict(standing: mapper.guessedStatus == nil ? .unpaid : .unconfirmed) }
+    private var unpaid: Verdict { Verdict(outcome: mapper.guessedStatus == nil ? .unpaid : .unconfirmed) }
 
-    private func judgeEvents(now: Int64) -> Verdict {
+    private func judgeEvents(mayCount: Bool, now: Int64) -> Verdict {
         guard let event = mapper.events.first(where: { $0.kind == .order || $0.kind == .purchase }) else {
-            return Verdict(standing: .skipped)
+            return Verdict(outcome: .skipped)
         }
         var state: OrderState?
         switch decoder.decode(event.json) {
@@ -96,8 +97,9 @@ final class OrderProbe {
         let latest = max(event.occurredAt, (state?.updatedAt ?? 0) - RecordApplier.clockTolerance)
         if case let due = latest - configuration.version.maxFuture, due > now {
             // Its record would only be rejected. An opt-out in it must not wait, however.
-            return Verdict(
-                standing: .early, reason: "the date is in the future", due: due, needsRecord: !mapper.refusals.isEmpty)
+            let hasOptOut = !mapper.refusals.isEmpty
+            if state?.isVoided == true && !mayCount { return Verdict(outcome: .cancelled, needsRecord: hasOptOut) }
+            return Verdict(outcome: .early, reason: "the date is in the future", due: due, needsRecord: hasOptOut)
         }
         guard let state else { return unpaid }
         var returned = state.returned ?? 0
@@ -105,16 +107,22 @@ final class OrderProbe {
             returned = decoder.paid.pointee.rate.toBase(returned, places: configuration.version.money.exponent)
         }
         let net = (decoder.event.pointee.amount ?? 0) - returned
-        if state.isVoided || returned > 0 && net <= 0 { return Verdict(standing: .cancelled) }
+        if state.isVoided || returned > 0 && net <= 0 { return Verdict(outcome: .cancelled) }
         let ids = [Array(event.customer)] + (configuration.identity == nil ? [] : event.also)
-        return Verdict(standing: .counts, net: net, buyer: ids.map { Digest(of: $0).low })
+        return Verdict(outcome: .counts, net: net, buyer: ids.map { Digest(of: $0).low })
     }
 
-    /// A rejection's own words are used only where they cannot quote a customer's data.
+    /// A rejection's own words may quote any value, so only a currency's code and a short word pass.
     private static func verdict(_ rejection: Rejection) -> Verdict {
-        let isHarmless = rejection.unknownStatus != nil || [.unknownCurrency, .noOrder].contains(rejection.reason)
-        let reason = isHarmless ? rejection.message : Rejection(rejection.reason, field: rejection.field).message
-        return Verdict(standing: .rejected, reason: ShellText.escaped(reason))
+        var reason = Rejection(rejection.reason, field: rejection.field).message
+        if rejection.reason == .noOrder || rejection.unknownStatus?.wholeMatch(of: /[\w -]{1,24}/) != nil {
+            reason = rejection.message
+        } else if rejection.reason == .unknownCurrency,
+            let code = rejection.message.firstMatch(of: /found ([A-Za-z]{3}):/)?.1
+        {
+            reason = "money.rates has no rate for \(code)"
+        }
+        return Verdict(outcome: .rejected, reason: ShellText.escaped(reason))
     }
 }
 

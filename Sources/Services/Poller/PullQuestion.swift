@@ -26,7 +26,6 @@ package struct PullQuestion {
     }
 
     package func give(_ answer: PullAnswer) throws(TextFailure) {
-        forgetAnswer()
         if rename(openPath, path(of: answer)) == 0 { return }
         throw TextFailure(text: "cannot rename \(openPath): \(String(cString: strerror(errno)))")
     }
@@ -35,7 +34,7 @@ package struct PullQuestion {
 
     var isOpen: Bool { access(openPath, F_OK) == 0 }
 
-    var answer: PullAnswer? { PullAnswer.allCases.first { access(path(of: $0), F_OK) == 0 } }
+    var answers: [PullAnswer] { PullAnswer.allCases.filter { access(path(of: $0), F_OK) == 0 } }
 
     /// Returns false if the file cannot be written.
     func ask(_ question: PullFailure) -> Bool {
@@ -46,7 +45,7 @@ package struct PullQuestion {
 
     func withdraw() { unlink(openPath) }
 
-    func forgetAnswer() { for answer in PullAnswer.allCases { unlink(path(of: answer)) } }
+    func forgetAnswers() { for answer in PullAnswer.allCases { unlink(path(of: answer)) } }
 
     private func path(of answer: PullAnswer) -> String { "\(stem).\(answer.rawValue)" }
 }
@@ -57,8 +56,10 @@ extension PullFailure {
     static func changed(example id: String) -> PullFailure {
         question(
             "many known orders, such as '\(id)', have become other orders, as after a relaunch or with another id column",
-            remedy: "restore the former source or order_id, or \(section); "
-                + "if only their times were corrected, run 'rfmd resume --old-orders drop'", [.drop])
+            remedy:
+                "restore the former source or order_id; after a relaunch, delete this entry under 'pull' and add the source "
+                + "again with --name (\(section)); if only their times were corrected, run 'rfmd resume --old-orders drop'",
+            [.drop])
     }
 
     static func renamed(_ old: String, to new: String) -> PullFailure {

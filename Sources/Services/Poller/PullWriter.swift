@@ -13,7 +13,7 @@ import Threads
 import Worker
 
 final class PullWriter {
-    private typealias Record = (value: [UInt8], readAt: Int64, isBackfill: Bool, isReread: Bool)
+    private typealias Record = (value: [UInt8], headers: [RecordHeader])
 
     /// The room that a record needs for its key and headers.
     private static let overheadBytes = 1_024
@@ -22,7 +22,7 @@ final class PullWriter {
     let store: PulledOrderStore
     let historyGuard: HistoryGuard
     var mark: PullMark
-    /// Whether an order's standing may have changed since this was last reset.
+    /// Whether an order's outcome may have changed since this was last reset.
     var hasChanges = true
     /// It is set while a history is being read.
     var buyers: BuyerCount?
@@ -36,6 +36,9 @@ final class PullWriter {
     private let reader: any TopicReader
     private let keyPrefix = Array("pull-\(UInt64.random(in: 0 ... .max))-".utf8)
     private var recordCount = 0
+    /// The hashed ids that the running poll has found unchanged. Noting them in the file would rewrite all of it at each
+    /// poll of a query without the parameter.
+    private var unchanged: (reading: Int64, ids: Set<Int>) = (0, [])
 
     /// Returns nil while an earlier poller, which may be waiting for a response, still has the file.
     init?(
@@ -83,7 +86,7 @@ final class PullWriter {
         if source is any DeletingSource { return }
         try inLog(probe.refreshErasures(reader))
         try historyGuard.checkQuery(fingerprint: plan.fingerprint, zone: zone) {
-            probe.judge($0, now: ports.clock.now()) != nil
+            probe.judge($0, mayCount: false, now: ports.clock.now()) != nil
         }
     }
 
@@ -119,7 +122,7 @@ final class PullWriter {
         var records: [Record] = []
         try store.database.transaction(failingWith: PullFailure.init) { () throws(PullFailure) in
             let batch = try orders.map { (order) throws(PullFailure) in (order, try onDisk(store.row(of: order.id))) }
-            try historyGuard.check(batch, passBeganAt: reading.purpose == .poll ? nil : mark.pass?.beganAt)
+            try historyGuard.check(batch, reading, passBeganAt: mark.pass?.beganAt)
             var ids: Set<String> = []
             for (order, earlier) in batch {
                 let row = ids.insert(order.id).inserted ? earlier : try onDisk(store.row(of: order.id))
@@ -143,17 +146,19 @@ final class PullWriter {
     private func sighting(_ reading: Reading) -> Int64 { max(reading.time, mark.pass?.beganAt ?? .min) }
 
     private func skip(_ order: PulledOrder, _ row: PulledOrderStore.Row?, _ reading: Reading) throws(PullFailure) {
-        if row?.standing != .unreadable || row?.state == .kept {
-            if try onDisk(store.count { $0 == .unreadable }) >= PulledOrder.maxUnreadable { throw .tooManyUnreadable }
+        if row?.outcome != .unreadable || row?.state == .kept {
+            if try onDisk(store.skippedOrders(at: ports.clock.unconfirmedNow())) >= PulledOrder.maxUnreadable {
+                throw .tooManyUnreadable
+            }
             ports.logger.warning(
                 .pullOrderSkipped, "the shop fails on an order", [("topic", input.topic), ("order", order.id)])
             hasChanges = true
         }
         let verdict = Verdict(
-            standing: .unreadable, reason: "the shop answers with an error", due: retryTime(of: order.id))
+            outcome: .unreadable, reason: "the shop answers with an error", due: retryTime(of: order.id))
         let newRow = PulledOrderStore.Row(
             state: .stale, digest: row?.digest ?? 0, dated: row?.dated ?? 0, placedAt: row?.placedAt ?? order.placedAt,
-            standing: verdict.standing, reading: 0)
+            outcome: verdict.outcome, hasCounted: row?.hasCounted == true, reading: row?.reading ?? 0)
         try onDisk(store.save(newRow, verdict, of: order.id, seen: sighting(reading), batch: nil))
     }
 
@@ -165,64 +170,78 @@ final class PullWriter {
             mark.oldest = min(mark.oldest ?? placedAt, placedAt)
         }
         let digest = Int64(bitPattern: Digest(of: order.value).low)
-        if row?.digest != digest && row?.reading == reading.id { throw .repeated(order.id) }
+        if unchanged.reading != reading.id { unchanged = (reading.id, []) }
+        if row?.digest != digest && (row?.reading == reading.id || unchanged.ids.contains(order.id.hashValue)) {
+            throw .repeated(order.id)
+        }
         let isUnchanged = row?.digest == digest && row?.isUpToDate == true
-        if isUnchanged && row?.standing.isRetried == false {
-            if let buyers { buyers.add(judge(order, reading).buyer) }
-            try onDisk(store.save(seen: sighting(reading), reading: reading.id, of: order.id))
+        if isUnchanged && row?.outcome.isRetried == false {
+            if let buyers { buyers.add(judge(order, row, reading).buyer) }
+            if reading.purpose == .poll {
+                unchanged.ids.insert(order.id.hashValue)
+            } else {
+                try onDisk(store.save(seen: sighting(reading), reading: reading.id, of: order.id))
+            }
             return nil
         }
-        var verdict = judge(order, reading)
+        var verdict = judge(order, row, reading)
         buyers?.add(verdict.buyer)
         let treatment = reading.treatment(of: order, row, verdict, mark)
-        if treatment == .leftToPoll && verdict.standing != .early {
+        if treatment == .leftToPoll && verdict.outcome != .early {
             try onDisk(store.save(seen: sighting(reading), reading: nil, of: order.id))
             return nil
         }
         var state: PulledOrderStore.State = reading.purpose == .removal ? .removed : .current
         if treatment == .backfillForNow { state = .stale }
-        if isUnchanged && verdict.standing.isRetried {
+        if isUnchanged && verdict.outcome.isRetried {
             // A retry that fails again would only repeat its dead letter.
             verdict.needsRecord = false
-        } else if verdict.standing == .rejected && reading.purpose == .history && mark.reread == .owed && row != nil {
+        } else if verdict.outcome == .rejected && reading.purpose == .history && mark.reread == .owed && row != nil {
             // The reread that confirms this history writes the order, and one dead letter is enough.
             (verdict.needsRecord, state) = (false, .stale)
         }
         let dates = reading.dates(of: order, row)
+        let hasCounted = verdict.outcome == .counts || row?.hasCounted == true && verdict.outcome != .cancelled
         let newRow = PulledOrderStore.Row(
             state: state, digest: digest, dated: verdict.needsRecord ? dates.dated : row?.dated ?? 0,
             placedAt: order.placedAt,
-            standing: verdict.standing, reading: reading.id)
+            outcome: verdict.outcome, hasCounted: hasCounted, reading: reading.id)
         try onDisk(
             store.save(
                 newRow, verdict, of: order.id, seen: sighting(reading),
                 batch: verdict.needsRecord ? mark.batch + 1 : nil))
-        hasChanges = hasChanges || !isUnchanged || verdict.standing != row?.standing
-        return verdict.needsRecord
-            ? (order.value, dates.header, treatment != .live, reading.isReread(of: order, mark)) : nil
+        hasChanges = hasChanges || !isUnchanged || verdict.outcome != row?.outcome
+        guard verdict.needsRecord else { return nil }
+        var headers = [RecordHeader(SourceRecord.readAtHeader, String(dates.header))]
+        if treatment != .live { headers.append(RecordHeader("rfm-backfill", "told")) }
+        if reading.isReread(of: order, mark) { headers.append(RecordHeader(SourceRecord.rereadHeader, "true")) }
+        if hasCounted && verdict.outcome == .unpaid {
+            headers.append(RecordHeader(SourceRecord.unpaidAgainHeader, "true"))
+        }
+        return (order.value, headers)
     }
 
-    private func judge(_ order: PulledOrder, _ reading: Reading) -> Verdict {
-        if reading.purpose == .removal { return Verdict(standing: .cancelled) }
-        guard let verdict = probe.judge(order, now: ports.clock.unconfirmedNow()) else {
-            return Verdict(standing: .skipped, needsRecord: false)
+    private func judge(_ order: PulledOrder, _ row: PulledOrderStore.Row?, _ reading: Reading) -> Verdict {
+        if reading.purpose == .removal { return Verdict(outcome: .cancelled) }
+        guard
+            let verdict = probe.judge(
+                order, mayCount: row?.hasCounted == true || row?.mayCount == true, now: ports.clock.unconfirmedNow())
+        else {
+            return Verdict(outcome: .skipped, needsRecord: false)
         }
         if order.value.count <= maxRecordBytes - Self.overheadBytes { return verdict }
         return Verdict(
-            standing: .rejected, reason: "the record is too large for the topic's max.message.bytes", needsRecord: false
+            outcome: .rejected, reason: "the record is too large for the topic's max.message.bytes", needsRecord: false
         )
     }
 
     private func send(_ record: Record) throws(TransportFailure) {
-        var headers = [RecordHeader(SourceRecord.readAtHeader, String(record.readAt))]
-        if record.isBackfill { headers.append(RecordHeader("rfm-backfill", "told")) }
-        if record.isReread { headers.append(RecordHeader(SourceRecord.rereadHeader, "true")) }
         // Each record has a unique key, so that compaction deletes none.
         recordCount += 1
         let key = keyPrefix + String(recordCount).utf8
         try record.value.withUnsafeBufferPointer { (value) throws(TransportFailure) in
             try producer.send(
-                to: input, key: key, value: UnsafeRawBufferPointer(value), headers: headers, timestamp: nil)
+                to: input, key: key, value: UnsafeRawBufferPointer(value), headers: record.headers, timestamp: nil)
         }
     }
 }

@@ -13,7 +13,7 @@ final class PulledOrderStore {
 
     /// How the input relates to an order. The file holds these names.
     enum State: String {
-        /// The input has all that it needs of the reading with the row's digest.
+        /// Nothing has to be written while the order keeps this digest.
         case current
         /// The order must be written again, even if it is unchanged.
         case stale
@@ -31,18 +31,20 @@ final class PulledOrderStore {
         /// The update time that rfmd got with the latest record.
         var dated: Int64
         var placedAt: Int64?
-        var standing: OrderStanding
+        var outcome: OrderOutcome
+        /// Whether a record has made the order count, and none has cancelled it since.
+        var hasCounted: Bool
         /// The latest reading that had the order with this digest.
         var reading: Int64
 
         var isUpToDate: Bool { state == .current || state == .removed }
-        var mayCount: Bool { standing == .counts || standing == .unjudged }
+        var mayCount: Bool { outcome == .counts || outcome == .unjudged }
     }
 
     // Conditions on a row.
     static let isNamed = "id NOT LIKE '\(PulledOrder.unnamedPrefix)%'"
     static let isInSource = "state NOT IN ('removed', 'kept')"
-    private static let mayCount = "standing IN ('counts', 'unjudged')"
+    private static let mayCount = "outcome IN ('counts', 'unjudged')"
 
     private static let firstSchema = """
         CREATE TABLE orders (
@@ -55,14 +57,15 @@ final class PulledOrderStore {
     /// In the first schema, `seen` was -1 for an overridden order, and the greatest number for a removed one.
     private static let secondSchema = """
         ALTER TABLE orders ADD state TEXT DEFAULT 'stale';
-        ALTER TABLE orders ADD standing TEXT DEFAULT 'unjudged';
+        ALTER TABLE orders ADD outcome TEXT DEFAULT 'unjudged';
+        ALTER TABLE orders ADD has_counted INTEGER DEFAULT 0;
         ALTER TABLE orders ADD net INTEGER DEFAULT 0;
         ALTER TABLE orders ADD reason TEXT;
         ALTER TABLE orders ADD due INTEGER;
         ALTER TABLE orders ADD reading INTEGER DEFAULT 0;
         ALTER TABLE progress ADD zone TEXT;
         UPDATE orders SET state = 'overridden', due = dated WHERE seen = -1;
-        UPDATE orders SET state = 'removed', standing = 'cancelled' WHERE seen = \(Int64.max);
+        UPDATE orders SET state = 'removed', outcome = 'cancelled' WHERE seen = \(Int64.max);
         DROP INDEX IF EXISTS overridden;
         UPDATE orders SET seen = 0;
         CREATE INDEX due ON orders (due) WHERE due IS NOT NULL;
@@ -125,7 +128,7 @@ final class PulledOrderStore {
                 (mark.pass, mark.reread) = (nil, .owed)
             } else if batch > stored.batch {
                 try forgetDigests(afterBatch: stored.batch)
-                // No poll may list the orders of a lost retry again.
+                // Polls do not list an old order whose retry was lost, so it is looked up.
                 try database.run(
                     "UPDATE orders SET due = dated WHERE batch > ? AND state = 'stale'", .number(stored.batch))
             }
@@ -162,22 +165,24 @@ final class PulledOrderStore {
     // MARK: One order
 
     func row(of id: String) throws(DatabaseFailure) -> Row? {
-        try database.rows("SELECT state, digest, dated, placed, standing, reading FROM orders WHERE id = ?", .text(id))
-        {
+        try database.rows(
+            "SELECT state, digest, dated, placed, outcome, reading, has_counted FROM orders WHERE id = ?", .text(id)
+        ) {
             Row(
                 state: State(rawValue: $0.text(0)) ?? .stale, digest: $0.number(1), dated: $0.number(2),
-                placedAt: $0.isNull(3) ? nil : $0.number(3), standing: OrderStanding(rawValue: $0.text(4)) ?? .unjudged,
-                reading: $0.number(5))
+                placedAt: $0.isNull(3) ? nil : $0.number(3), outcome: OrderOutcome(rawValue: $0.text(4)) ?? .unjudged,
+                hasCounted: $0.number(6) == 1, reading: $0.number(5))
         }.first
     }
 
     /// `batch` is the one that has the order's record, or nil if this reading writes none.
     func save(_ row: Row, _ verdict: Verdict, of id: String, seen: Int64, batch: Int64?) throws(DatabaseFailure) {
         try database.run(
-            "REPLACE INTO orders (id, state, digest, dated, placed, reading, seen, standing, net, reason, due, batch) "
-                + "VALUES (?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(?, (SELECT batch FROM orders WHERE id = ?1), 0))",
+            "REPLACE INTO orders (id, state, digest, dated, placed, reading, seen, outcome, has_counted, net, reason, due, batch) "
+                + "VALUES (?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(?, (SELECT batch FROM orders WHERE id = ?1), 0))",
             .text(id), .text(row.state.rawValue), .number(row.digest), .number(row.dated), .optional(row.placedAt),
-            .number(row.reading), .number(seen), .text(row.standing.rawValue), .number(verdict.net),
+            .number(row.reading), .number(seen), .text(row.outcome.rawValue), .number(row.hasCounted ? 1 : 0),
+            .number(verdict.net),
             verdict.reason.map { .text($0) } ?? Database.Value.none, .optional(verdict.due), .optional(batch))
     }
 
@@ -196,6 +201,11 @@ final class PulledOrderStore {
         try database.run("UPDATE orders SET due = ? WHERE id = ?", .optional(due), .text(id))
     }
 
+    /// Leaves it to the next reread whether this deleted order keeps counting.
+    func forgetOutcome(of id: String) throws(DatabaseFailure) {
+        try database.run("UPDATE orders SET outcome = 'unjudged', reason = NULL, due = NULL WHERE id = ?", .text(id))
+    }
+
     /// Notes that a webhook of this time overrides the order, unless a later record is known to have been written.
     func noteWebhook(about id: String, at time: Int64) throws(DatabaseFailure) {
         try database.run(
@@ -210,26 +220,41 @@ final class PulledOrderStore {
         try orders("due <= ? ORDER BY random()", limit: limit, .number(time))
     }
 
+    /// An order without an id cannot be looked up, so it counts only until its retry is due.
+    func skippedOrders(at time: Int64) throws(DatabaseFailure) -> Int64 {
+        try database.number(
+            "SELECT count(*) FROM orders WHERE due IS NOT NULL AND outcome = 'unreadable' AND (\(Self.isNamed) OR due > ?)",
+            .number(time)) ?? 0
+    }
+
     func firstOrder(after id: String, unseenSince time: Int64) throws(DatabaseFailure) -> Order? {
         try orders("id > ? AND seen < ? AND \(Self.isInSource) ORDER BY id", limit: 1, .text(id), .number(time)).first
     }
 
-    /// Notes that the source no longer has these orders. With a date, a cancelled one is left to its look-up, because the
-    /// record of its removal may have been lost.
+    /// Notes that the source no longer has these orders. `date` limits that to the older ones, and leaves out the cancelled
+    /// ones, whose removal may have to be written again.
     func keepOrders(unseenSince time: Int64, placedBefore date: Int64? = nil) throws(DatabaseFailure) {
         try database.run(
             "UPDATE orders SET state = 'kept', due = NULL WHERE seen < ?1 AND \(Self.isInSource) "
-                + "AND (?2 IS NULL OR NOT \(Self.isNamed) OR placed < ?2 AND state <> 'overridden' AND standing <> 'cancelled')",
+                + "AND (?2 IS NULL OR NOT \(Self.isNamed) OR placed < ?2 AND state <> 'overridden' AND outcome <> 'cancelled')",
             .number(time), .optional(date))
     }
 
     // MARK: Orders that count
 
-    func countedOrders(placedSince date: Int64 = .min, unseenSince time: Int64? = nil) throws(DatabaseFailure) -> Int {
-        let count = try database.number(
-            "SELECT count(*) FROM orders WHERE \(Self.mayCount) AND placed >= ?1 "
-                + "AND (?2 IS NULL OR seen < ?2 AND \(Self.isInSource))", .number(date), .optional(time))
-        return Int(count ?? 0)
+    func countedOrders(placedSince date: Int64 = .min) throws(DatabaseFailure) -> Int {
+        Int(
+            try database.number("SELECT count(*) FROM orders WHERE \(Self.mayCount) AND placed >= ?", .number(date))
+                ?? 0)
+    }
+
+    func missingOrders(placedSince date: Int64, unseenSince time: Int64) throws(DatabaseFailure) -> (
+        counted: Int, unjudged: Int
+    ) {
+        try database.rows(
+            "SELECT total(outcome = 'counts'), total(outcome = 'unjudged') FROM orders WHERE placed >= ? AND seen < ? AND \(Self.isInSource)",
+            .number(date), .number(time)
+        ) { (Int($0.number(0)), Int($0.number(1))) }.first ?? (0, 0)
     }
 
     func sample(placedSince date: Int64, unseenSince time: Int64, limit: Int) throws(DatabaseFailure) -> [Order] {
@@ -239,14 +264,19 @@ final class PulledOrderStore {
     }
 
     /// The later ones come first, because the earlier ones may have been pruned.
-    func orders(near date: Int64, limit: Int) throws(DatabaseFailure) -> [Order] {
+    func orders(near date: Int64, includingKept: Bool, limit: Int) throws(DatabaseFailure) -> [Order] {
         try orders(
-            "\(Self.mayCount) AND placed IS NOT NULL ORDER BY placed < ?1, abs(placed - ?1)", limit: limit,
-            .number(date))
+            "\(Self.mayCount) AND placed IS NOT NULL AND (?2 OR state <> 'kept') ORDER BY placed < ?1, abs(placed - ?1)",
+            limit: limit,
+            .number(date), .number(includingKept ? 1 : 0))
     }
 
-    func order(placedAt date: Int64, unseenSince time: Int64) throws(DatabaseFailure) -> Order? {
-        try orders("placed = ? AND seen < ? AND \(Self.mayCount)", limit: 1, .number(date), .number(time)).first
+    /// Returns the nearest order whose time differs from `date` by whole quarter-hours, as zones do.
+    func twin(placedAt date: Int64, within distance: Int64, unseenSince time: Int64) throws(DatabaseFailure) -> Order? {
+        try orders(
+            "placed BETWEEN ?1 - ?2 AND ?1 + ?2 AND (placed - ?1) % 900000 = 0 AND seen < ?3 AND \(Self.mayCount) ORDER BY abs(placed - ?1)",
+            limit: 1, .number(date), .number(distance), .number(time)
+        ).first
     }
 
     private func orders(_ selection: String, limit: Int, _ values: Database.Value...) throws(DatabaseFailure) -> [Order]

@@ -31,7 +31,7 @@ struct Reading {
             return isNews ? .leftToPoll : .backfill
         }
         let mayBeLate =
-            verdict.standing == .counts && row.map { $0.standing.isRetried || $0.standing == .unjudged } == true
+            verdict.outcome == .counts && row.map { $0.outcome.isRetried || $0.outcome == .unjudged } == true
         if mayBeLate && max(order.placedAt ?? time, order.modifiedAt ?? .min) < time - Self.longestDelay {
             return .backfillForNow
         }

@@ -76,7 +76,7 @@ final class SourcePoller {
             try writer.offerMark()
             if isPoll { polls.succeed() } else { rereads.succeed() }
         } catch {
-            // The skipped orders may have been repaired, which would make room.
+            // No poll ends now, so the skipped orders are looked up from here. Each that is repaired allows another skip.
             if error == .tooManyUnreadable, let writer { try? findDueOrders(writer) }
             writer = nil
             guard isCurrent else { return false }
@@ -94,7 +94,7 @@ final class SourcePoller {
         writer?.buyers = buyers
         if wantsReread == nil, let writer {
             // The configuration may have changed, so the orders that have not counted get another try.
-            wantsReread = try onDisk(writer.store.count(where: \.isRetried)) > 0 || question.answer != nil
+            wantsReread = try onDisk(writer.store.count(where: \.isRetried)) > 0 || !question.answers.isEmpty
         }
         return writer
     }
@@ -140,7 +140,7 @@ final class SourcePoller {
         }
     }
 
-    /// It comes before the mark, so that whoever waits for a poll then sees its outcome.
+    /// It must run before a poll's mark is offered, because `rfmd serve` reads the tally as soon as it sees that poll.
     private func showTally(_ writer: PullWriter) throws(PullFailure) {
         guard writer.hasChanges else { return }
         let (version, earlier) = (configuration.version, status.tally)
@@ -148,7 +148,7 @@ final class SourcePoller {
         uncountedOrders =
             tally.orders.keys.contains(where: \.isRetried) ? try onDisk(writer.store.problems(of: status.topic)) : []
         tally.customers = buyers?.count ?? (tally.orders == earlier.orders ? earlier.customers : nil)
-        // After the loss of the file, it has only the orders that were read since.
+        // A file that was lost lacks most orders until the reread has ended, so its figures would be wrong.
         if writer.mark.reread == .owed && tally.customers == nil { tally.orders = [:] }
         (status.tally, writer.hasChanges, buyers, writer.buyers) = (tally, false, nil, nil)
         showProblems()
@@ -205,7 +205,7 @@ final class SourcePoller {
         trashWebhooks = try writer.noteWebhooks(after: trashWebhooks, orSince: time)
     }
 
-    /// A shop is asked for each of them. A query can only be run as a whole.
+    /// Finds the orders whose retry is due. A shop can be asked for each, whereas a query needs a reread.
     private func findDueOrders(_ writer: PullWriter) throws(PullFailure) {
         let due = try onDisk(writer.store.dueOrders(at: clock.unconfirmedNow(), limit: Self.lookUpsPerPoll))
         dueOrders =
@@ -215,23 +215,28 @@ final class SourcePoller {
 
     private func lookUpDue(_ order: PulledOrderStore.Order) {
         do throws(PullFailure) {
-            guard let writer = try openWriter(), let source = writer.source as? any DeletingSource else { return }
-            let row = try onDisk(writer.store.row(of: order.id))
-            if row?.state != .overridden {
-                try onDisk(writer.store.save(due: writer.retryTime(of: order.id), of: order.id))
+            guard let writer = try openWriter(), let source = writer.source as? any DeletingSource,
+                let row = try onDisk(writer.store.row(of: order.id))
+            else { return }
+            let found: (order: PulledOrder, reading: Reading)
+            do { found = try lookUp(order, in: source, at: time(at: source)) } catch {
+                if error.retryAfter != nil { throw error }
+                // One broken order must not delay the polls, so it only waits for a later one.
+                if row.state == .overridden { return log(error) }
+                return try onDisk(writer.store.save(due: writer.retryTime(of: order.id), of: order.id))
             }
-            let (found, reading) = try lookUp(order, in: source, at: time(at: source))
-            if reading.purpose != .removal || row?.state == .overridden || row?.standing == .cancelled {
-                _ = try writer.write([found], reading)
-            } else if writer.mark.pass == nil {
-                // Whether a deleted order keeps counting is for a reread to decide.
-                wantsReread = true
+            let isLeftToReread =
+                found.reading.purpose == .removal && row.state != .overridden && row.outcome != .cancelled
+            if isLeftToReread {
+                try onDisk(writer.store.forgetOutcome(of: order.id))
+            } else {
+                _ = try writer.write([found.order], found.reading)
             }
+            // The repaired plugin may also have hidden orders whose ids were never found.
+            if isLeftToReread || row.outcome == .unreadable { wantsReread = true }
         } catch {
-            writer = nil
-            // The order is tried again after a later poll, which one broken order must not delay.
-            guard error.retryAfter != nil else { return log(error) }
-            dueOrders = []
+            (writer, dueOrders) = (nil, [])
+            guard isCurrent else { return }
             fail(error, isPoll: true)
             showProblems()
         }
@@ -253,7 +258,7 @@ final class SourcePoller {
         if let next = try readPart(reading, since: nil, from: pass.position, writer) {
             writer.mark.pass?.position = next
         } else if !(writer.source is any DeletingSource) {
-            // Tills archive their rows.
+            // The rows that a query no longer returns keep counting, because tills archive them.
             try onDisk(writer.store.keepOrders(unseenSince: pass.beganAt))
             try finishPass(reading.purpose, writer)
         } else if reading.purpose == .reread {
@@ -298,7 +303,7 @@ final class SourcePoller {
             try onDisk(writer.store.forgetDigests(afterBatch: 0))
         } else {
             writer.mark.reread = .done(at: clock.now())
-            question.forgetAnswer()
+            question.forgetAnswers()
         }
         (writer.mark.pass, writer.hasChanges) = (nil, true)
         if purpose == .history { writer.mark.stage = .firstPoll } else { try showTally(writer) }

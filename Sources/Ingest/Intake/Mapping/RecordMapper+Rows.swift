@@ -33,6 +33,12 @@ extension RecordMapper {
         return nil
     }
 
+    /// An order from a shop's API is its whole state too. The poller says whether it has counted.
+    func isUnpaidAgain(_ rule: MappingRule) throws(Rejection) -> Bool {
+        guard hasHeader(SourceRecord.unpaidAgainHeader), let order = try orderID(rule) else { return false }
+        return countsOnlyHere(order, isUnpaid: true)
+    }
+
     /// Returns false if the order has no owner, or would count without its row because a shop or a tracker has it too.
     private func countsOnlyHere(_ order: Range<Int>, isUnpaid: Bool) -> Bool {
         let id = String(decoding: fields.bytes(order), as: UTF8.self)
@@ -49,7 +55,7 @@ extension RecordMapper {
         return sale?.reports.contains { $0.role == .tracker && $0.status == .counts } != true
     }
 
-    private func writeRemoval(_ rule: MappingRule, _ status: String, _ index: Int, of count: Int) throws(Rejection)
+    func writeRemoval(_ rule: MappingRule, _ status: String, _ index: Int, of count: Int) throws(Rejection)
         -> SkipReason?
     {
         guard let removal = rule.deletionRule else { return .deleted }

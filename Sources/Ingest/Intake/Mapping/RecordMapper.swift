@@ -246,7 +246,7 @@ package final class RecordMapper {
         hasHeader("rfm-backfill") || fields.direct?.event.isBackfill ?? matches(anyOf: mapping.backfillConditions)
     }
 
-    private func hasHeader(_ name: String) -> Bool {
+    func hasHeader(_ name: String) -> Bool {
         view.record.headers.contains { $0.name.elementsEqual(name.utf8) }
     }
 
@@ -289,6 +289,9 @@ package final class RecordMapper {
         let status = rule.kind == .order ? try fields.status(rule) : nil
         do throws(Rejection) {
             if mapping.hasQueryRows, let status { return try writeRow(rule, status, index, of: count) }
+            if status == "pending", try isUnpaidAgain(rule) {
+                return try writeRemoval(rule, "pending", index, of: count)
+            }
             return try write(rule, status, index, of: count)
         } catch {
             if rule.isOptional { return .unusableProfile }

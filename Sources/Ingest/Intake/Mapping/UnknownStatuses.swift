@@ -64,12 +64,12 @@ extension Rejection {
     init(unknownStatus status: String, at path: RecordPath, isOfQuery: Bool) {
         let advice =
             isOfQuery
-            ? "let the query translate it, as in CASE status WHEN '\(status)' THEN 'LIST' ELSE status END"
-            : "add it to one of these lists in the input's fields, for example status: { at: \(path.text), LIST: ['\(status)'] }"
+            ? "let the query translate it, as in CASE status WHEN '\(status)' THEN 'counts' ELSE status END; use"
+            : "add it to one of these lists in the input's fields, for example status: { at: \(path.text), LIST: ['\(status)'] }, where LIST is"
         self.init(
             .wrongField, field: Field.status.name,
             expected:
-                "a status listed under 'counts', 'gone' or 'pending', but found '\(status)': \(advice), where LIST is "
+                "a status listed under 'counts', 'gone' or 'pending', but found '\(status)': \(advice) "
                 + "counts if such an order is paid, gone if it is cancelled, and otherwise pending",
             cause: .unknownStatus(status))
     }

@@ -58,6 +58,9 @@ package struct SourceRecord {
     /// The header of a pulled order that may have been read before, so that its rejection is no news.
     package static let rereadHeader = "rfm-reread"
 
+    /// The header of a pulled order that has counted, and is unpaid now.
+    package static let unpaidAgainHeader = "rfm-unpaid-again"
+
     var readAt: Int64? {
         number(in: SourceRecord.readAtHeader).flatMap { (0...Limits.latestTime).contains($0) ? $0 : nil }
     }

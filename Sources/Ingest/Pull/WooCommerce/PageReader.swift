@@ -15,15 +15,15 @@ struct OrderPage {
 final class PageReader {
     static let newestFirst = ["orderby": "id", "order": "desc"]
     /// WooCommerce allows no more.
-    private static let largestSize = 100
+    static let largestSize = 100
     /// After this many pages, a host that was too slow is tried with twice the size.
     private static let pagesBeforeDoubling = 20
 
     private let api: WooCommerceAPI
-    private var size = largestSize
+    private var size: Int
     private var pagesAtThisSize = 0
 
-    init(_ api: WooCommerceAPI) { self.api = api }
+    init(_ api: WooCommerceAPI, size: Int = largestSize) { (self.api, self.size) = (api, size) }
 
     func page(of list: WooCommerceAPI.Query, at offset: Int) throws(PullFailure) -> OrderPage {
         if pagesAtThisSize == Self.pagesBeforeDoubling { resize(to: min(2 * size, Self.largestSize)) }

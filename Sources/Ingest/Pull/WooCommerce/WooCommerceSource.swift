@@ -11,6 +11,8 @@ package final class WooCommerceSource: DeletingSource {
     /// The pages in a row without a new order, for each `since` that is being read. They are not part of the stored
     /// position, so that a new source can go on from there once the shop works again.
     private var stalls: [Int64?: Int] = [:]
+    /// Polls leave these out, because halving the page again would cost dozens of requests. The poller looks them up.
+    private var unreadableIDs: Set<Int> = []
 
     /// `currency` is the base currency.
     package init(_ api: WooCommerceAPI, currency: String) {
@@ -27,20 +29,28 @@ package final class WooCommerceSource: DeletingSource {
         if let since {
             query["modified_after"] = Self.modifiedAfter(since)
             query["dates_are_gmt"] = "true"
+            if !unreadableIDs.isEmpty {
+                query["exclude"] = unreadableIDs.sorted().map(String.init).joined(separator: ",")
+            }
         }
         let page = try pages.page(of: query, at: paging.offset)
         let (newCount, next) = try paging.advance(over: page)
         stalls[since] = newCount == 0 && next != nil ? stalls[since, default: 0] + 1 : nil
         if stalls[since, default: 0] > Self.maxStalls { throw .ignoredPaging }
-        let unreadable = UnreadableOrders(api: api, list: query, isFiltered: since != nil)
+        let unreadable = UnreadableOrders(
+            api: api, list: query, isPoll: since != nil, excluded: since == nil ? [] : unreadableIDs)
         for order in page.orders.suffix(newCount) + unreadable.orders(in: page, at: paging.offset) {
             try receive(order)
+            guard let id = order.number else { continue }
+            if order.isUnreadable { unreadableIDs.insert(id) } else { unreadableIDs.remove(id) }
         }
         return next?.position
     }
 
     package func lookUp(_ id: String, placedAt: Int64?) throws(PullFailure) -> (order: PulledOrder, isRemoval: Bool) {
-        try api.order(id).map { ($0, false) } ?? (removal(of: id, placedAt: placedAt), true)
+        let order = try api.order(id)
+        if let number = Int(id) { unreadableIDs.remove(number) }
+        return order.map { ($0, false) } ?? (removal(of: id, placedAt: placedAt), true)
     }
 
     /// The record keeps the order's date, or it would look like an order of today that was cancelled.

@@ -16,7 +16,7 @@ package struct PullProgress: Equatable, Sendable {
 }
 
 /// What the latest reading of an order amounts to. The poller's file and /health hold these names.
-package enum OrderStanding: String, CaseIterable, Sendable {
+package enum OrderOutcome: String, CaseIterable, Sendable {
     case counts
     case cancelled
     case unpaid
@@ -53,10 +53,10 @@ package enum OrderStanding: String, CaseIterable, Sendable {
     }
 }
 
-/// The orders that a source has now.
+/// The orders that a source has now, and those that keep counting although it has lost them.
 package struct PullTally: Equatable, Sendable {
     /// It is empty while the poller knows only some of the orders.
-    package var orders: [OrderStanding: Int64] = [:]
+    package var orders: [OrderOutcome: Int64] = [:]
     /// The counted orders' sum after refunds, as a decimal with its currency.
     package var sum = ""
     /// The buyers in the history, if this process has read all of it and no order has come since.
@@ -72,8 +72,8 @@ package struct PullTally: Equatable, Sendable {
         let (count, buyers) = (orders[.counts, default: 0], customers.map { " of \($0.counted("customer"))" } ?? "")
         let counted = "\(count.counted("order"))\(buyers) \(count == 1 ? "counts" : "count"): \(sum) after refunds"
         return [counted]
-            + OrderStanding.allCases.filter { $0 != .counts }.compactMap { standing in
-                orders[standing].map { "\($0.counted("order does", "orders do")) not count: \(standing.description)" }
+            + OrderOutcome.allCases.filter { $0 != .counts }.compactMap { outcome in
+                orders[outcome].map { "\($0.counted("order does", "orders do")) not count: \(outcome.description)" }
             }
     }
 }

@@ -74,8 +74,8 @@ package struct ServiceStatus: Equatable, Sendable {
 extension PullTally {
     fileprivate func encode(to json: JSONWriter) {
         json.object("orders") {
-            for standing in OrderStanding.allCases where orders[standing] != nil {
-                json.number(standing.rawValue, orders[standing])
+            for outcome in OrderOutcome.allCases where orders[outcome] != nil {
+                json.number(outcome.rawValue, orders[outcome])
             }
         }
         json.string("sum", sum)
@@ -87,8 +87,8 @@ extension PullTally {
         self.init()
         (sum, customers) = (node.string("sum") ?? "", node.whole("customers"))
         for member in node.elements("orders") {
-            if let standing = OrderStanding(rawValue: member.memberName) {
-                orders[standing] = member.integer.map(Int64.init)
+            if let outcome = OrderOutcome(rawValue: member.memberName) {
+                orders[outcome] = member.integer.map(Int64.init)
             }
         }
         for member in node.elements("missing") {
