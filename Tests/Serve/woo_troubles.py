@@ -82,6 +82,15 @@ def test_a_post_dated_order_is_looked_up_when_it_is_due(shop: Shop) -> None:
         expect(woo.rereads(), 0)
 
 
+def test_a_migrated_order_without_key_and_currency_counts(shop: Shop) -> None:
+    with PulledShop(shop) as woo:
+        document = woo.document
+        woo.document = lambda order: document(order) | {"order_key": "", "currency": ""}
+        woo.fill(10)
+        woo.start()
+        woo.check()
+
+
 def test_a_raised_limit_counts_the_refused_orders(shop: Shop) -> None:
     with PulledShop(shop) as woo:
         woo.fill(10)

@@ -32,17 +32,17 @@ events:
     fields: { updated_at: { at: timestamp, unit: ms }, returned: [{ sum: /refunds/*/total }, { value: 0 }] }
   # A failed payment is often retried. Without an amount, it never outweighs an import that shows the order as paid.
   - type: order
-    when: [{ /order_key: "*", /status: failed }, { /total: "*", /currency: "*", /status: failed }]
+    when: [{ /order_key: "*", /status: failed }, { /total: "*", /status: failed }]
     fields:
       amount: { value: 0 }
-  # Orders that a plugin or a migration created may have no key.
+  # Orders that a plugin or a migration created may have neither a key nor a currency.
   - type: order
-    when: [{ /order_key: "*", /status: "*", /refunds: [] }, { /total: "*", /currency: "*", /status: "*", /refunds: [] }]
+    when: [{ /order_key: "*", /status: "*", /refunds: [] }, { /total: "*", /status: "*", /refunds: [] }]
     fields:
       returned: { value: 0 }
   # An order from which a plugin has removed the list of refunds states no total, so earlier refunds stay deducted.
   - type: order
-    when: [{ /order_key: "*", /status: "*" }, { /total: "*", /currency: "*", /status: "*" }]
+    when: [{ /order_key: "*", /status: "*" }, { /total: "*", /status: "*" }]
   - type: reject
     when:
       - { header/X-WC-Webhook-Topic: [order.created, order.updated, order.restored, null], /code: "*", /data/status: "*" }
