@@ -21,6 +21,7 @@ const REMEDIES = {
   backup_unmounted: 'backup',
   backup_failed: 'backup',
   backup_overdue: 'backup',
+  backup_of_other_shop: 'status',
   actions_paused: 'resume',
   reload_rejected: 'reload',
   edits_left_out: 'edits',

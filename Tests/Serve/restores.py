@@ -1,10 +1,13 @@
 """Which backup a restore chooses, and what its plan says about the configuration and the losses."""
 
+import datetime
+import json
 import pathlib
 import shutil
 import time
 
 from adding import ask_cockpit
+from processes import request
 from served_shop import Shop, expect, expect_words
 from silence import purchase
 
@@ -104,11 +107,50 @@ def test_a_new_shop_with_customers_is_restored_with_a_warning(shop: Shop) -> Non
     shop.wait_for("the new shop", lambda: shop.totals() == {"c": (1, 1_000)})
 
 
-def a_lost_shops_backup_outlasts_a_restore(shop: Shop) -> None:
+def test_a_lost_shops_backup_outlasts_a_restore(shop: Shop) -> None:
     earlier, _ = restore_a_new_shop_beside_a_lost_shops_backup(shop)
     shop.start(backup=shop.settings["backup"] | {"keep": 1})
     shop.rfmd("backup")
     assert earlier.exists(), "the backup was rotated away"
+
+
+def other_shops(shop: Shop) -> list[dict]:
+    problems = json.loads(request(shop.ports["daemon"], "/health")[1]).get("problems", [])
+    return [each for each in problems if each["kind"] == "backup_of_other_shop"]
+
+
+def test_a_larger_successor_keeps_and_reports_its_predecessors_backup(shop: Shop) -> None:
+    back_up_and_lose_the_disk(shop, erasure={"within": "30d"})
+    folder = shop.folder / "backups"
+    old = max(folder.glob("*Z.rfmbackup"))
+    shop.start(backup={"folder": str(shop.folder / "first"), "keep": 1})
+    shop.sell(30)
+    shop.configure(backup={"folder": str(folder), "keep": 1})
+    shop.rfmd("reload")
+    for _ in range(3):
+        shop.rfmd("backup")
+    expect((old.exists(), len(list(folder.glob("*Z.rfmbackup")))), (True, 2))
+    problem, = shop.wait_for("the problem", lambda: other_shops(shop))
+    # The rotation leaves two days for a night without a backup.
+    last_day = datetime.datetime.fromtimestamp(old.stat().st_mtime, datetime.UTC).date() + datetime.timedelta(days=28)
+    expect_words(problem["text"], f"deletes it on {last_day}")
+    expect_words(problem["remedy"], f"rfmd restore {old}")
+    old.rename(shop.folder / "elsewhere")
+    shop.wait_for("the end of the problem", lambda: not other_shops(shop))
+
+
+def test_a_shop_keeps_its_id_through_a_lost_disk_and_a_recount(shop: Shop) -> None:
+    back_up_and_lose_the_disk(shop)
+    folder = shop.folder / "backups"
+    for repair in ("restore --yes", "recount --keep-orders"):
+        earlier = set(folder.glob("*Z.rfmbackup"))
+        shop.rfmd(repair)
+        shop.start(backup=shop.settings["backup"] | {"keep": 1})
+        shop.await_catch_up()
+        expect(other_shops(shop), [])
+        shop.rfmd("backup")
+        assert not earlier & set(folder.iterdir()), f"after {repair}, the shop no longer rotates its own backups"
+        shop.stop()
 
 
 def test_an_empty_shops_backups_displace_only_each_other(shop: Shop) -> None:

@@ -60,14 +60,6 @@ import Testing
         try run("uploads.guests_in_an_import_by_root")
     }
 
-    @Test func aLostShopsBackupOutlastsARestoreOfTheNewShop() throws {
-        try withKnownIssue("a restored state does not say whether its shop once started empty") {
-            try run("restores.a_lost_shops_backup_outlasts_a_restore")
-        } matching: { issue in
-            issue.comments.contains { $0.rawValue.contains("the backup was rotated away") }
-        }
-    }
-
     /// The schedules only wait, so the other scenarios run meanwhile.
     @Test func serveSetsUpAndSupervisesAShop() throws { try run("schedules", "first_start", "supervision", "silence") }
     #endif

@@ -6,7 +6,7 @@ import Worker
 extension BackupFolder {
     /// Returns the shard from the newest backup that can be read as far as that shard.
     package func shard(_ index: Int32) -> BackedUpShard? {
-        for file in files where file.kind.isEmpty {
+        for file in complete {
             guard let reader = try? BackupReader(path: file.path) else { continue }
             while let section = try? reader.next() {
                 guard case .shard(let shard) = section, shard.record.shard == index else { continue }

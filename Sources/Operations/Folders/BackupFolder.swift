@@ -23,6 +23,8 @@ package struct BackupFolder: Sendable {
     package var failure: NoteFile { note("backup-failure") }
     /// Holds the folder's path once it has been seen on another disk than the state.
     var otherDisk: NoteFile { note("backup-disk") }
+    /// Holds the shop's id. A machine that has lost its disk knows none until its restore or its first start.
+    package var shopID: NoteFile { note("shop-id") }
     private let snapshots: String
     private let known: KnownTime
 
@@ -71,7 +73,7 @@ package struct BackupFolder: Sendable {
         }
     }
 
-    private static func modified(_ path: String) -> Int64? {
+    static func modified(_ path: String) -> Int64? {
         var status = stat()
         guard lstat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return nil }
         return status.st_mtim.milliseconds
@@ -91,17 +93,23 @@ package struct BackupFolder: Sendable {
 
     /// Labels the backups that hold an undone import, so that neither a restore nor a rebuild chooses them.
     package func retireBackups(holding undone: UndoneImport) {
-        for file in files where file.kind.isEmpty && undone.wasInForce(at: file.time) {
+        for file in complete where undone.wasInForce(at: file.time) {
             let stem = file.path.dropLast(BackupFormat.suffix.count)
             _ = FileReplacement.rename(file.path, to: "\(stem)-undone\(BackupFormat.suffix)")
         }
     }
 
-    /// The newest complete backup.
-    package var newest: String? { completeBackups.first }
+    /// The backups that were complete when they were made, newest first, without those of other shops.
+    var complete: [(path: String, time: Int64)] {
+        let id = shopID.text
+        return files.filter { $0.kind.isEmpty && !Self.isOfOtherShop($0.path, than: id) }.map { ($0.path, $0.time) }
+    }
+
+    package var completeBackups: [String] { complete.map(\.path) }
+    package var newest: String? { complete.first?.path }
 
     /// When the newest complete backup was made, in ms.
-    package var newestTime: Int64? { files.first { $0.kind.isEmpty }?.time }
+    package var newestTime: Int64? { complete.first?.time }
 
     /// Whether a folder is configured, and there is no snapshot. This does not touch the folder.
     package var mayHoldOnlyState: Bool { path != nil && !SnapshotFolders.hasSnapshots(in: snapshots) }
@@ -121,20 +129,19 @@ package struct BackupFolder: Sendable {
     /// The age in ms beyond which a copy of the state could outlast `erasure.within` if one nightly run is missed.
     var maxAge: Int64? { within.map { max($0 - 2 * Self.day, $0 / 3) } }
 
-    /// The paths of the backups that were complete when they were made, newest first.
-    package var completeBackups: [String] { files.filter(\.kind.isEmpty).map(\.path) }
-
     /// Deletes surplus and abandoned files, and those beyond `maxAge`, even if that leaves none. `now` is the start of
-    /// this run. No backup is too old while a leap of the clock is held, and that of a lost shop is never surplus.
+    /// this run. No backup is too old while a leap of the clock is held, and that of another shop is never surplus.
     /// Returns the problems.
     package func rotate(now: Int64) -> [String] {
         let maxAge = known.holding(now) == nil ? maxAge ?? Int64.max : Int64.max
         var counts: [Substring: Int] = [:]
         return files.compactMap { file in
+            let isTemporary = file.kind.hasSuffix(".tmp")
+            let isCounted = !isTemporary && isRotated(file.path)
             // A file that a wrong clock has dated ahead must not displace today's.
-            if file.time < now + Self.day { counts[file.kind, default: 0] += 1 }
-            let isSurplus = file.kind.hasSuffix(".tmp") ? now - file.time > Self.day / 2 : counts[file.kind] ?? 0 > keep
-            let isDue = now - file.time > maxAge || isSurplus && !(file.kind.isEmpty && holdsLostShop(file.path))
+            if isCounted && file.time < now + Self.day { counts[file.kind, default: 0] += 1 }
+            let isSurplus = isTemporary ? now - file.time > Self.day / 2 : isCounted && counts[file.kind] ?? 0 > keep
+            let isDue = now - file.time > maxAge || isSurplus
             guard isDue, unlink(file.path) != 0, errno != ENOENT else { return nil }
             return "cannot delete the old backup \(file.path): \(String(cString: strerror(errno)))"
         }

@@ -19,6 +19,7 @@ package final class BackupWatch: Sendable {
         var isUnmounted = false
         /// Why this process may not write to the folder.
         var writeDenial: String?
+        var otherShops: HealthProblem?
     }
 
     package struct Status: Sendable {
@@ -64,7 +65,7 @@ package final class BackupWatch: Sendable {
         let (findings, lookingSince) = state.withLock { $0 }
         let isSilent = lookingSince == since && TrustedClock.monotonic() - since >= Self.maxSilence
         let problem = problem(findings, isSilent: isSilent, makesBackups: makesBackups, now: now)
-        return Status(isScheduled: true, findings: findings, problems: problem.map { [$0] } ?? [])
+        return Status(isScheduled: true, findings: findings, problems: [problem, findings?.otherShops].compactMap(\.self))
     }
 
     /// Starts a look unless one is under way, and returns when it began.
@@ -86,7 +87,7 @@ package final class BackupWatch: Sendable {
         return Findings(
             newestInFolder: newest, lastSuccess: [newest, folder.timeElsewhere].compactMap(\.self).max(),
             failure: folder.failure.text, isUnmounted: isUnmounted(),
-            writeDenial: folder.path.flatMap(Folder.writeDenial))
+            writeDenial: folder.path.flatMap(Folder.writeDenial), otherShops: folder.problemOfOtherShops)
     }
 
     /// Each of these problems would cause the ones after it, so only the first is reported.

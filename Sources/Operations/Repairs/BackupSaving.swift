@@ -118,11 +118,12 @@ package struct BackupSaving {
         let client = configuration.brokers(instance: "backup")
         // Try again if the daemon deletes records before they are copied. A pipe allows only one attempt.
         var attempts = StreamFile.isStream(path) ? 1 : 5
+        let shopID = try client.ask(ShopID(configuration, client).read())
         while true {
             var (isOvertaken, isEmpty, isCatchingUp) = (false, false, false)
             do {
                 return try StreamFile.write(path) { (sink) throws(TextFailure) in
-                    let writer = try BackupWriter(time: TrustedClock().now(), group: client.group, sink)
+                    let writer = try BackupWriter(time: TrustedClock().now(), group: client.group, shopID: shopID, sink)
                     do throws(TransportFailure) {
                         try cut(configuration, client, to: writer, isLenient: isLenient, isCatchingUp: &isCatchingUp)
                     } catch {

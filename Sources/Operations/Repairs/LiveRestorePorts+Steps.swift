@@ -5,6 +5,7 @@ import Config
 import Folders
 import TextIO
 import Threads
+import Topics
 import Worker
 
 extension LiveRestorePorts {
@@ -27,6 +28,9 @@ extension LiveRestorePorts {
         deletion.reporter.result("Restoring. If this is interrupted, run the same command again.\n")
         try run(restore) {
             try finish(restore, files, isMove: isMove)
+            if case let id = restore.plan.backup.shopID, !id.isEmpty {
+                try patiently(ShopID(configuration, deletion.client).adopt(id))
+            }
             try removeUndoneImport(of: restore)
             if let former { try moveDeadLetters(from: former, restore) }
         }

@@ -19,8 +19,8 @@
 //   that the daemon keeps beside its snapshots.
 // - Nothing is added to the backup of another group.
 //
-// Without a FILE or a DIR, the restore warns if the state is of a shop that has started empty in place of a lost one. It
-// refuses if that shop is still empty.
+// Without a FILE, the base is one of this shop's own backups. The restore warns if the folder has those of another shop,
+// which may be a lost predecessor. It refuses if this shop is still empty.
 //
 // For example, the last backup is from 03:00 and the snapshots are from 14:00. If only the journal is lost,
 // `rfmd restore` takes the backup, and rfmd reads the orders since 03:00 again. If the whole log is lost, it takes the
@@ -107,21 +107,21 @@ package final class RestoreSource {
     private func checkForLostShop(replacedBy state: BackupManifest) throws {
         if case .inFolder = choice { return }
         let folder = BackupFolder(configuration.settings)
-        for path in folder.completeBackups {
-            guard let lost = folder.lostShop(in: path, replacedBy: state) else { continue }
-            guard state.customers == 0 else {
-                return choices.append(
-                    "NOT use \(path), which holds \(lost.customers.counted("customer")) from before the shop started "
-                        + "empty. To get them back, restore that file instead.")
-            }
-            throw TextFailure(
-                text: """
-                    the newest state is of a shop that started empty, and an earlier backup holds more. \
-                    Add one of these to the command:
-                      \(ShellText.word(path)) (\(lost.customers.counted("customer")))
-                      \(chosenArguments) (\(state.customers.counted("customer")))
-                    """)
+        guard let path = folder.backups(ofOtherShopsThan: state.shopID).first?.path,
+            let lost = try? BackupReader(path: path).verify(), lost.customers > 0
+        else { return }
+        guard state.customers == 0 else {
+            return choices.append(
+                "NOT use \(path), which holds \(lost.customers.counted("customer")) of another shop, or from before "
+                    + "this one was set up anew. To get them back, restore that file instead.")
         }
+        throw TextFailure(
+            text: """
+                the newest state is of a shop that started empty, and another shop's backup holds more. \
+                Add one of these to the command:
+                  \(ShellText.word(path)) (\(lost.customers.counted("customer")))
+                  \(chosenArguments) (\(state.customers.counted("customer")))
+                """)
     }
 
     private func choose(_ file: Opener?, _ plan: Planner) throws -> Restore? {
@@ -208,6 +208,7 @@ package final class RestoreSource {
     /// is no backup. It reuses the file that an interrupted restore has kept.
     private func remains(of found: SnapshotFolders.Found) throws -> Opener? {
         choices.append("Use no backup, because backup.folder has none that fits.")
+        chosenArguments = "--snapshots \(ShellText.word(found.folders[0]))"
         for folder in found.folders where access("\(folder)/\(Self.remains)", F_OK) == 0 {
             return try BackupReader.opener("\(folder)/\(Self.remains)")
         }
@@ -276,6 +277,7 @@ extension SnapshotFolders {
         let copies = topicCopies(in: Set([path] + aside + (found?.folders ?? [])).sorted())
         let composed = try ComposedBackup(
             RestoreOptions(configuration), base: base, snapshots: found?.snapshots, copies: copies)
+        composed.shopID = BackupFolder(configuration.settings).shopID.text ?? ""
         composed.marksAccounts = configuration.identity?.linksAccounts == false
         if base != nil || composed.fromSnapshots != nil { return composed }
         throw TextFailure(text: "no snapshot can be loaded: \(composed.problems.joined(separator: "; "))")

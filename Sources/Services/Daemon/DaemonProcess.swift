@@ -231,6 +231,8 @@ package final class DaemonProcess {
             try KnownTime(configuration.settings).learnFromJournal(of: shards, configuration, client)
         }
         preparation.finish = { [configuration] in
+            // Without its copy of the id, a shop only keeps more backups, until the next one renews the copy.
+            try? ShopID(configuration, client).establish()
             try? FitScheduler.skipFirstFitWithoutHistory(configuration, client)
         }
         let lookup = TopicLookup(preparation)

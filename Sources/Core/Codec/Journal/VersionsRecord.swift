@@ -24,6 +24,8 @@ package struct VersionsRecord: Equatable, Sendable {
         /// The trace of a cockpit that has revoked a token, or changed or removed a user.
         case accessMarker
         case undoneImport(name: String)
+        /// The id by which the shop tells its own backups from those of other shops.
+        case shopID
     }
 
     package enum FitMarker: String, Sendable {
@@ -104,11 +106,12 @@ package struct VersionsRecord: Equatable, Sendable {
 
     // MARK: Merging
 
-    /// Whether backups and restores carry the record. The markers describe topics and files that a restore replaces.
+    /// Whether backups and restores carry the record. The markers describe topics and files that a restore replaces,
+    /// and a backup has the shop's id in its header.
     package var isLasting: Bool {
         switch key {
         case .rules, .fit, .fitMarker, .edit, .history, .complete, .pause, .undoneImport: true
-        case .restoreMarker, .profileMarker, .accessMarker: false
+        case .restoreMarker, .profileMarker, .accessMarker, .shopID: false
         }
     }
 
@@ -129,7 +132,7 @@ package struct VersionsRecord: Equatable, Sendable {
             return VersionsRecord(key, Array(sorted.joined(separator: [UInt8(ascii: " ")])))
         case .pause:
             return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
-        case .fit, .fitMarker, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport:
+        case .fit, .fitMarker, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport, .shopID:
             return preferred
         }
     }
@@ -149,6 +152,7 @@ extension VersionsRecord.Key {
         case .profileMarker(let shard): "profiles:\(group):\(shard)"
         case .accessMarker: "cockpit:\(group):access"
         case .undoneImport(let name): "undone:\(group):\(name)"
+        case .shopID: "shop:\(group):id"
         }
     }
 
@@ -167,6 +171,7 @@ extension VersionsRecord.Key {
             case "edit" where isOfGroup: Self.editKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
             case "cockpit" where isOfGroup && Self.text(name) == "access": .accessMarker
+            case "shop" where isOfGroup && Self.text(name) == "id": .shopID
             case "rules" where first == last: Digest(hexBytes: name).map(Self.rules)
             case "restore" where bytes[(first + 1)...].elementsEqual(group.utf8): .restoreMarker
             default: nil

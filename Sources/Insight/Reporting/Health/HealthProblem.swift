@@ -25,6 +25,7 @@ package struct HealthProblem: Equatable, Sendable {
         case backupUnmounted = "backup_unmounted"
         case backupFailed = "backup_failed"
         case backupOverdue = "backup_overdue"
+        case backupOfOtherShop = "backup_of_other_shop"
         case destinationPaused = "destination_paused"
         case messagesOrphaned = "messages_orphaned"
         case actionsPaused = "actions_paused"

@@ -29,6 +29,8 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     // The writer and the reader derive the remaining fields from the other frames.
     package var time: Int64 = 0
     package var group = ""
+    /// Empty in a backup of a release before 0.7.0.
+    var writtenShopID = ""
     /// All shards, in order.
     package var shards: [BackupShard] = []
     package var customersByShard: [Int] = []
@@ -44,6 +46,9 @@ package struct BackupManifest: Equatable, Sendable, FieldCodable {
     package var isFromSnapshotsAlone: Bool {
         clusterID.isEmpty && !outputs.isEmpty && outputs.values.allSatisfy(\.isEmpty)
     }
+    /// The id of the shop, which outlasts restores, undos and recounts. A shop from before 0.7.0 has that of its cluster.
+    /// It is empty if neither is known.
+    package var shopID: String { writtenShopID.isEmpty ? clusterID : writtenShopID }
     package var partitions: Int { shards.count }
     package var customers: Int { customersByShard.reduce(0, &+) }
 

@@ -37,6 +37,7 @@ package final class BackupReader {
         try decode {
             _ = $0.coded(format)
             $0.code(&manifest, \.time, \.group)
+            if !$0.isAtEnd { $0.code(&manifest, \.writtenShopID) }
         }
         guard BackupFormat.times.contains(manifest.time) else { throw malformed }
         try advance()
@@ -74,6 +75,12 @@ package final class BackupReader {
         }
         try advance()
         return section
+    }
+
+    /// Reads only as far as it must, which is to the end for a backup of a release before 0.7.0.
+    package func readShopID() throws(TextFailure) -> String {
+        while manifest.writtenShopID.isEmpty, try next() != nil {}
+        return manifest.shopID
     }
 
     /// Passes on the current section in pieces: the bytes of a file, or the snapshot chunks of a shard.

@@ -14,13 +14,13 @@ package final class BackupWriter {
     /// The topic or file of the current section.
     private var name = ""
 
-    package init(time: Int64, group: String, _ sink: @escaping ByteSink) throws(TextFailure) {
+    package init(time: Int64, group: String, shopID: String = "", _ sink: @escaping ByteSink) throws(TextFailure) {
         frames = FrameWriter(sink)
-        (manifest.time, manifest.group) = (time, group)
+        (manifest.time, manifest.group, manifest.writtenShopID) = (time, group, shopID)
         buffer.append(contentsOf: BackupFormat.magic)
         try sink(buffer.bytes)
         buffer.removeAll()
-        try begin(.header, BackupFormat.version, time, group)
+        try begin(.header, BackupFormat.version, time, group, shopID)
     }
 
     /// Writes a whole shard. Shards must be written in order, from 0.

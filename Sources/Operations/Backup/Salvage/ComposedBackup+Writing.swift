@@ -11,7 +11,8 @@ extension ComposedBackup {
     package func write(to sink: @escaping ByteSink) throws -> BackupWriter {
         // Use the oldest time of any part, because a restore takes it for the start of what may be missing.
         let time = openBase == nil ? fromSnapshots?.times.lowerBound ?? 0 : base.time
-        let writer = try BackupWriter(time: time, group: options.group, sink)
+        let writer = try BackupWriter(
+            time: time, group: options.group, shopID: base.shopID.isEmpty ? shopID : base.shopID, sink)
         if openBase == nil { describeMissingBase(in: &writer.manifest) } else { copyPositions(to: &writer.manifest) }
         let aliases = people.settleAliases()
         // These are written after the base's records. The histories must replace the base's copies, and the control

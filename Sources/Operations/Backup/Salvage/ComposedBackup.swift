@@ -13,6 +13,8 @@ package final class ComposedBackup {
 
     /// Set this if the intake must know which ids are accounts, because it does not link those.
     package var marksAccounts = false
+    /// The id of the shop whose snapshots these are. The base's own id takes precedence.
+    package var shopID = ""
     let options: RestoreOptions
     let openBase: Opener?
     /// The manifest of the base, which has no shards if there is none.

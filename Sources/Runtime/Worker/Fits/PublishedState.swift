@@ -33,7 +33,7 @@ package struct PublishedState: Sendable, Equatable {
             guard let undone = UndoneImport(record) else { return }
             undoneImports.append(undone)
             fits.discard(publishedIn: undone.period)
-        case .rules, .history, .complete, .profileMarker, .accessMarker: break
+        case .rules, .history, .complete, .profileMarker, .accessMarker, .shopID: break
         }
     }
 
