@@ -24,6 +24,7 @@ const REMEDIES = {
   backup_of_other_shop: 'status',
   actions_paused: 'resume',
   reload_rejected: 'reload',
+  configuration_invalid: 'validate',
   edits_left_out: 'edits',
   fit_outdated: 'status',
 };

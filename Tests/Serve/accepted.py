@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from inboxes import ask
 from processes import request
-from served_shop import Shop, expect, expect_words
+from served_shop import RFMD, Shop, expect, expect_words
 from supervision import await_retry, start_without
 from undo import await_rules, publish
 from uploader import Uploader, start_with_uploads
@@ -72,11 +72,41 @@ def test_a_half_finished_edit_stops_neither_a_backup_nor_an_upload(shop: Shop) -
     shop.configure(workrs=2)
     own_format.write_text("fields: [")
     expect_words(shop.rfmd("reload", status=1), "workrs")
-    expect_words(shop.rfmd("status", status=78), "workrs", "rfmd keeps running with its accepted configuration")
+    expect_words(shop.rfmd("status"), "the last reload was rejected")
+    shop.config.unlink()
     shop.fast_forward("the backup", lambda: "job=backup" in shop.log)
     expect_words(shop.log, "code=job_done job=backup")
     expect(len(list(shop.folder.glob("backups/*.rfmbackup"))), 1)
     mei.upload({"week.csv": WEEK})
+    await_totals(shop, TOTALS)
+
+
+def test_commands_need_no_valid_file(shop: Shop) -> None:
+    start_with_uploads(shop, backup={"folder": "backups"}, erasure={"within": "30d"})
+    shop.check()
+    good = shop.config.read_text()
+    (shop.folder / "week.csv").write_text(WEEK)
+    for number, spoil in enumerate((lambda: shop.config.write_text(good + "\nworkrs: ["), shop.config.unlink)):
+        spoil()
+        shop.wait_for("the problem", lambda: "missing or invalid" in shop.rfmd("status"))
+        assert "workrs" not in request(shop.ports["daemon"], "/health")[1]
+        expect_words(shop.rfmd("cockpit link"), "http://")
+        expect_words(shop.shell(f"cd {shop.folder} && {RFMD} status --config {shop.config.name}"), "customers")
+        shop.await_catch_up()
+        expect_words(shop.rfmd("backup"), f"Saved to {shop.folder}/backups/")
+        shop.rfmd(f"import {shop.folder}/week.csv --send")
+        shop.rfmd("undo --yes")
+        shop.rfmd(f"erase nobody-{number} --yes")
+        shop.config.write_text(good)
+        shop.wait_for("the end of the problem", lambda: "missing or invalid" not in shop.rfmd("status"))
+
+
+def test_an_import_does_not_use_a_rejected_file(shop: Shop) -> None:
+    start_with_uploads(shop)
+    shop.configure(money={"currency": "USD"})
+    shop.rfmd("reload", status=1)
+    (shop.folder / "week.csv").write_text(WEEK)
+    expect_words(shop.rfmd(f"import {shop.folder}/week.csv --send"), "that the running rfmd has accepted")
     await_totals(shop, TOTALS)
 
 

@@ -1,10 +1,13 @@
 // Low-level memory helpers: zeroed memory for large tables (on huge pages if the kernel has them), prefetch hints and
 // allocator tuning. Benchmarks also use it to release free memory and to stop the optimiser from removing a copy.
 #pragma once
+#include <linux/memfd.h>
 #include <malloc.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #define RFMD_HUGE_PAGE ((size_t)2 << 20)
 
@@ -70,3 +73,6 @@ static inline void rfmd_keep_freed(int bytes) {
 
 // Returns the allocator's unused memory to the system.
 static inline void rfmd_give_back(void) { malloc_trim(0); }
+
+// Creates a file that exists only in memory, and returns its descriptor. Swift does not import memfd_create.
+static inline int rfmd_memory_file(const char *name) { return (int)syscall(SYS_memfd_create, name, MFD_CLOEXEC); }

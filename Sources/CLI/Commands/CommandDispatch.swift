@@ -18,7 +18,9 @@ public func rfmdMain() -> Never {
     ZoneLoader.prepareEnvironment()
     ProcessSetup.applyParentsLimits()
     // This fails only if the parent has gone, so nobody would read a message.
-    do { try ChildProcess.readInputFromParent().map(ConfigurationFiles.inherit) } catch { exit(ExitCode.failure) }
+    do { try ChildProcess.readInputFromParent().map(ConfigurationFiles.init(encoded:))?.inherit() } catch {
+        exit(ExitCode.failure)
+    }
     signal(SIGPIPE, SIG_IGN)
     let code = runCommand(Array(CommandLine.arguments.dropFirst()))
     #if COUNTED
@@ -64,6 +66,7 @@ private func dispatch(_ arguments: [String]) -> Int32 {
 private func exitCode(of invocation: Invocation) -> Int32 {
     do {
         try invocation.refuseServiceAsRoot()
+        invocation.useAcceptedConfiguration()
         return try run(invocation)
     } catch let exit as CommandExit {
         return exit.code

@@ -1,7 +1,9 @@
 // Loads the configuration that --config names or that `ShopSearch` finds. If there is none, explains what to do.
 import Codec
 import Config
+import Folders
 import Glibc
+import Model
 import Options
 import Processes
 import Settings
@@ -35,8 +37,34 @@ extension Invocation {
         printError(Self.shops.notice(using: path))
     }
 
-    /// Whether --config was omitted and the default file is missing.
-    var lacksConfiguration: Bool { value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT }
+    /// Whether --config was omitted, the default file is missing, and no running shop has accepted it before.
+    var lacksConfiguration: Bool {
+        value("config") == nil && access(configPath, F_OK) != 0 && errno == ENOENT
+            && AcceptedFiles.find(for: configPath) == nil
+    }
+
+    /// Whether the command works on a running shop. The others try out, apply or replace the file on the disk.
+    private var worksOnRunningShop: Bool {
+        switch command {
+        case "status", "top", "backup", "undo", "erase", "merge", "resume", "dlq", "topic", "campaigns": true
+        case "import": !flags.isDisjoint(with: ["send", "dry-run"])
+        case "query", "explain": value("state") == nil
+        case "report": value("state") == nil && operands.isEmpty
+        case "cockpit": !operands.isEmpty
+        case "deliver": !operands.isEmpty && operands[0] != "test"
+        default: false
+        }
+    }
+
+    /// Makes the command load what a running `rfmd serve` has accepted, whatever the file says by now.
+    func useAcceptedConfiguration() {
+        guard worksOnRunningShop, !ChildProcess.isChild, let files = AcceptedFiles.find(for: configPath) else { return }
+        if Files.bytes(of: configPath, stoppingAfter: Limits.configurationBytes) != files.texts[configPath] {
+            printError(
+                "Using the configuration that the running rfmd has accepted, which differs from \(configPath).\n")
+        }
+        files.inherit()
+    }
 
     /// Loads the configuration, and ends the command if it is missing or invalid.
     func configuration(usesTopics: Bool = true) throws -> Configuration {

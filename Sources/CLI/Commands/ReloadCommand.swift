@@ -80,7 +80,7 @@ enum ReloadCommand {
 
     static func reload(_ process: pid_t) throws(TextFailure) {
         // SIGHUP terminates many programs, so make sure that the process is rfmd.
-        if RunningService.isRfmd(process) == false {
+        if ProcessList.isRfmd(process) == false {
             throw TextFailure(text: "process \(process) is not rfmd")
         }
         let role = role(of: process)

@@ -4,6 +4,7 @@ import Folders
 import Glibc
 import Model
 import Options
+import Processes
 import Settings
 import Setup
 import TextIO
@@ -23,17 +24,9 @@ struct RunningService {
     /// The path of the configuration, as the process was given it or has found it.
     private let path: String
 
-    /// Returns whether the process's executable is named `rfmd`, or has the same name as the current executable.
-    /// Returns nil if there is no such process.
-    static func isRfmd(_ process: pid_t) -> Bool? {
-        Files.contents(of: "/proc/\(process)/comm").map {
-            $0 == "rfmd\n" || $0 == Files.contents(of: "/proc/self/comm")
-        }
-    }
-
     /// Succeeds only if the process is one of these services.
     init?(_ process: pid_t) {
-        guard Self.isRfmd(process) == true, let commandLine = Files.contents(of: "/proc/\(process)/cmdline")
+        guard ProcessList.isRfmd(process) == true, let commandLine = Files.contents(of: "/proc/\(process)/cmdline")
         else { return nil }
         // The arguments are NUL-terminated, and the first is the program name.
         let arguments = commandLine.utf8.split(separator: 0, omittingEmptySubsequences: false).dropFirst().dropLast()
@@ -51,8 +44,7 @@ struct RunningService {
 
     /// Returns the processes that would read the file at `path` on reload, sorted by process id.
     static func all(_ role: Role, reading path: String) -> [RunningService] {
-        let processes = (Files.names(inFolder: "/proc") ?? []).compactMap { pid_t($0) }.sorted()
-        return processes.compactMap(RunningService.init).filter { $0.role == role && $0.reads(path) }
+        ProcessList.rfmd.compactMap(RunningService.init).filter { $0.role == role && $0.reads(path) }
     }
 
     /// Whether a daemon runs with this file or has left snapshots. Any other file may be a draft for another machine,

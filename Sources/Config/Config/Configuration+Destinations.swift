@@ -100,8 +100,7 @@ extension Configuration {
 
     /// Where the relative path of a secret starts.
     var secretsFolder: String {
-        guard settings.hasMovableFolder, let file = resolvedPath(settings.file) else { return "" }
-        return String(file[...(file.lastIndex(of: "/") ?? file.startIndex)])
+        settings.hasMovableFolder ? ConfigurationFiles.folder(of: settings.files.location ?? "") : ""
     }
 
     func checkCertificates(_ file: Located<String>?, _ problems: inout [DestinationProblem]) {

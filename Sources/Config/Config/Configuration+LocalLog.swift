@@ -17,7 +17,7 @@ extension Configuration {
 
     /// It names the file, because the default file of `rfmd serve` is not that of the other commands.
     private var restoreCommand: String? {
-        resolvedPath(settings.file).map { ShellText.line(["rfmd", "restore", "--config", $0]) }
+        settings.files.location.map { ShellText.line(["rfmd", "restore", "--config", $0]) }
     }
 
     /// The setting that keeps retention away from the records that the intake has not read.

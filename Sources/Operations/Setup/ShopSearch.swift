@@ -21,10 +21,11 @@ package struct ShopSearch: Sendable {
             shops.append((Self.systemPath, "the shop of rfmd.service"))
         }
         // After `sudo -u rfmd`, the current folder is often closed to the user, which is no sign of a shop.
-        if access(location(of: Self.localPath), F_OK) == 0 && !isUnusedExample(Self.localPath) {
+        if access(location(of: Self.localPath), F_OK) == 0 ? !isUnusedExample(Self.localPath) : isServed(Self.localPath)
+        {
             shops.append((Self.localPath, "the shop in this folder"))
         }
-        if mayExist(ServeUnit.configPath) {
+        if mayExist(ServeUnit.configPath) || isServed(ServeUnit.configPath) {
             shops.append((ServeUnit.configPath, "the shop of \(ServeUnit.name).service"))
         }
     }
@@ -53,6 +54,9 @@ package struct ShopSearch: Sendable {
     package var isEmpty: Bool { shops.isEmpty }
 
     private func location(of path: String) -> String { path.hasPrefix("/") ? root + path : "\(folder)/\(path)" }
+
+    /// A running shop counts even if its file is missing.
+    private func isServed(_ path: String) -> Bool { AcceptedFiles.find(for: location(of: path)) != nil }
 
     private func identity(of path: String) -> String { resolvedPath(location(of: path)) ?? path }
 

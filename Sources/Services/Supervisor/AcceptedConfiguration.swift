@@ -4,8 +4,11 @@
 // because only it knows the state. When it accepts the file, the others apply it. While the daemon is down,
 // the file is checked against the rules that it has committed. Reloads run one at a time.
 import Config
+import Folders
 import Hosting
 import Model
+import Processes
+import Reporting
 import Settings
 import Synchronization
 import Telemetry
@@ -27,8 +30,19 @@ final class AcceptedConfiguration {
     /// The daemon's thread sets this before that daemon ends, so that one that restarts for a new input gets it.
     private final class Value: Sendable {
         let configuration: Mutex<Configuration>
+        /// Lets commands use the configuration too.
+        private let offer: Mutex<MemoryFile?>
+        let isFileInvalid = Atomic(false)
 
-        init(_ configuration: Configuration) { self.configuration = Mutex(configuration) }
+        init(_ configuration: Configuration) {
+            self.configuration = Mutex(configuration)
+            offer = Mutex(AcceptedFiles.offer(configuration.settings.files))
+        }
+
+        func accept(_ next: Configuration) {
+            configuration.withLock { $0 = next }
+            offer.withLock { $0 = AcceptedFiles.offer(next.settings.files) }
+        }
     }
 
     private let value: Value
@@ -40,6 +54,7 @@ final class AcceptedConfiguration {
     /// The services that have yet to apply the accepted file, and what the others have said.
     private var remaining: [HostedService] = []
     private var notes: [String] = []
+    private var watcher: ConfigurationWatcher
 
     private static let patienceMilliseconds: Int64 = 15_000
 
@@ -47,12 +62,28 @@ final class AcceptedConfiguration {
         value = Value(configuration)
         self.services = services
         self.logger = logger
+        watcher = ConfigurationWatcher(configuration)
     }
 
     var current: Configuration { value.configuration.withLock { $0 } }
     var isReloading: Bool { !requests.isEmpty }
 
     func reload(for request: ReloadRequest) { requests.append(request) }
+
+    /// Looks whether the file on the disk has changed, and can still be loaded.
+    func watchFile() {
+        _ = watcher.change()
+        value.isFileInvalid.store(watcher.isInvalid, ordering: .relaxed)
+    }
+
+    /// Any thread may call the result. The problem quotes no line of the file, because everybody may read the health.
+    var problems: @Sendable () -> [HealthProblem] {
+        { [value] in
+            guard value.isFileInvalid.load(ordering: .relaxed) else { return [] }
+            let text = "the configuration file is missing or invalid, so rfmd would not start again"
+            return [HealthProblem(.configurationInvalid, text, remedy: "correct what 'rfmd validate' shows")]
+        }
+    }
 
     /// Takes at most one step. The caller starts the services that are due between two calls.
     func poll() {
@@ -117,7 +148,7 @@ final class AcceptedConfiguration {
         let mailbox = Mailbox<String>()
         var request = ReloadRequest { [value] response in
             if ReloadResponse.notes(ofApplied: response) != nil, case .success(let next) = offer.file {
-                value.configuration.withLock { $0 = next }
+                value.accept(next)
             }
             mailbox.put(response)
         }

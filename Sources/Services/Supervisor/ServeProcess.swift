@@ -81,6 +81,7 @@ package final class ServeProcess {
             if TrustedClock.monotonic() < nextReportAt { continue }
             nextReportAt = TrustedClock.monotonic() + 1_000
             report()
+            accepted.watchFile()
             // A backup does not need the daemon, and deletes expired ones. The daemon polls for the fit.
             if configuration.settings.backup.folder != nil { jobs.poll(.backup, configuration) }
             if TrustedClock.monotonic() < nextTrimAt || configuration.settings.keepsFreedMemory { continue }
@@ -116,11 +117,11 @@ package final class ServeProcess {
         guard daemon.isDueToStart, !undo.isRunning else { return standInForDaemon() }
         standIn = nil
         let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
-        startIfDue(daemon) { [hooks, daemon, services, jobs] configuration, host in
+        startIfDue(daemon) { [hooks, daemon, services, jobs, fileProblems = accepted.problems] configuration, host in
             let process = DaemonProcess(
                 configuration, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
-            process.otherServices = { (ServeProcess.checks(of: others), services.problems) }
+            process.otherServices = { (ServeProcess.checks(of: others), services.problems + fileProblems()) }
             (process.makesBackups, process.sharedJobs) = (true, jobs)
             process.restartForNewInputs(with: daemon.restart)
             return process.run()
@@ -174,8 +175,8 @@ package final class ServeProcess {
 
     private func standInForDaemon() {
         guard daemon.problem != nil else { return }
-        let status: @Sendable () -> ServiceStatus = { [services] in
-            var status = ServiceStatus(problems: services.problems)
+        let status: @Sendable () -> ServiceStatus = { [services, fileProblems = accepted.problems] in
+            var status = ServiceStatus(problems: services.problems + fileProblems())
             status.daemon.failedChecks = ServeProcess.checks(of: services.all).compactMap(\.failure)
             return status
         }

@@ -50,9 +50,12 @@ package final class ChildProcess: Sendable {
     private static let maxOutputBytes = 4_096
     private static let inputVariable = "RFMD_CHILD_INPUT"
 
+    /// Whether a service has started this process with an `input`.
+    package static var isChild: Bool { getenv(inputVariable) != nil }
+
     /// Reads the `input` with which a service has started this process. Returns nil if there is none.
     package static func readInputFromParent() -> [UInt8]? {
-        guard getenv(inputVariable) != nil else { return nil }
+        guard isChild else { return nil }
         var input: [UInt8] = []
         while case let byte = getchar(), byte != EOF { input.append(UInt8(byte)) }
         return input

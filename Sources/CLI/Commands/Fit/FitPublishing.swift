@@ -8,6 +8,7 @@ import Config
 import Glibc
 import Model
 import Options
+import Processes
 import Queries
 import Refits
 import Rules
@@ -33,7 +34,7 @@ enum FitPublishing {
 
     private static func run(_ action: String, _ invocation: Invocation, horizon: Int64?) throws -> NextStep {
         let path = invocation.configPath
-        if action == "scheduled", access(path, F_OK) != 0, errno == ENOENT {
+        if action == "scheduled", !ChildProcess.isChild, access(path, F_OK) != 0, errno == ENOENT {
             printNothingToDo("there is no configuration at \(path)")
             return NextStep("create a configuration", invocation.suggestedCommand(["init", path], keeping: []))
         }

@@ -1,6 +1,7 @@
 // `rfmd import` parses its options, imports the files, prints a report, and writes or sends the events.
 import Codec
 import Config
+import Folders
 import Glibc
 import Guesser
 import Import
@@ -47,7 +48,9 @@ enum ImportCommand {
         // A dry run must show what --send would send.
         let isForShop = needsBrokers || invocation.flags.contains("dry-run")
         let path = isForShop ? invocation.configPath : invocation.configPathForFiles ?? OptionTable.defaultConfig
-        let hasFile = invocation.value("config") != nil || access(path, R_OK) == 0
+        let hasFile =
+            invocation.value("config") != nil || access(path, R_OK) == 0
+            || isForShop && AcceptedFiles.find(for: path) != nil
         invocation.nameChoice(hasFile ? path : nil, needsShop: needsBrokers)
         if hasFile {
             configuration = try Configuration.load(path, usesTopics: needsBrokers)

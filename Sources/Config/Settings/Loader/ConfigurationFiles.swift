@@ -1,9 +1,14 @@
-// The texts from which a configuration was loaded: its own file, and the format files that it names. A service hands them
-// to its child processes, so that a half-finished edit on the disk stops neither a backup nor an upload.
+// The texts from which a configuration was loaded: its own file, and the format files that it names. `rfmd serve` hands
+// them to its child processes and to commands, so that a half-finished edit on the disk stops none of them.
 import Model
 import Synchronization
+import TextIO
 
 package struct ConfigurationFiles: Sendable, Equatable {
+    /// The configuration's own file, as the loader spells it.
+    package internal(set) var path = ""
+    /// The absolute path of that file without symbolic links, or nil if it is no file. Relative paths start beside it.
+    package internal(set) var location: String?
     /// The keys are the paths as the loader spells them.
     package internal(set) var texts: [String: [UInt8]] = [:]
 
@@ -12,26 +17,56 @@ package struct ConfigurationFiles: Sendable, Equatable {
 
     package init() {}
 
-    /// This is never stored, and both ends run the same executable, so it has no format version.
+    /// Stands for files that are not on the disk yet. The keys of `formats` are their names beside `path`.
+    package init(path: String, location: String, text: [UInt8], formats: [String: [UInt8]]) {
+        (self.path, self.location, texts) = (path, location, [path: text])
+        for (name, format) in formats { texts[Self.folder(of: path) + name] = format }
+    }
+
+    /// The part of a path up to and including its last slash.
+    package static func folder(of path: String) -> String {
+        path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
+    }
+
+    static func location(of path: String) -> String? {
+        inherited.withLock { $0.path == path ? $0.location : nil } ?? resolvedPath(path)
+    }
+
+    /// Returns the same files for a process that spells the configuration's path in another way.
+    package func respelled(as newPath: String) -> ConfigurationFiles {
+        var files = self
+        let (old, new) = (Self.folder(of: path), Self.folder(of: newPath))
+        for (name, text) in texts where name.hasPrefix(old) { files.texts[new + name.dropFirst(old.count)] = text }
+        (files.path, files.texts[newPath]) = (newPath, texts[path])
+        return files
+    }
+
+    /// Makes the loader of this process use these texts.
+    package func inherit() { Self.inherited.withLock { $0 = self } }
+
+    /// This is never stored. A command of another release may read it, and falls back to the disk if that fails.
     package var encoded: [UInt8] {
         let buffer = ByteBuffer()
         buffer.append(UInt32(texts.count))
-        for field in texts.flatMap({ [Array($0.utf8), $1] }) {
+        for field in [Array(path.utf8), Array((location ?? "").utf8)] + texts.flatMap({ [Array($0.utf8), $1] }) {
             buffer.append(UInt32(field.count))
             buffer.append(contentsOf: field)
         }
         return buffer.array
     }
 
-    /// Makes this process use what its parent has encoded. Throws if that is cut short.
-    package static func inherit(_ encoded: [UInt8]) throws {
+    /// Throws if the bytes are cut short.
+    package init(encoded: [UInt8]) throws {
         try encoded.withUnsafeBytes { bytes in
             var reader = ByteReader(bytes)
             func field() throws -> [UInt8] { try Array(reader.readBytes(Int(reader.read(UInt32.self)))) }
-            for _ in 0..<(try reader.read(UInt32.self)) {
-                let path = String(decoding: try field(), as: UTF8.self)
-                let text = try field()
-                inherited.withLock { $0.texts[path] = text }
+            func text() throws -> String { String(decoding: try field(), as: UTF8.self) }
+            let count = try reader.read(UInt32.self)
+            (path, location) = try (text(), text())
+            if location == "" { location = nil }
+            for _ in 0..<count {
+                let name = try text()
+                texts[name] = try field()
             }
         }
     }

@@ -186,7 +186,7 @@ extension SettingsLoader {
             reportUnknownFormat(format, problems)
             return nil
         }
-        let folder = problems.file.lastIndex(of: "/").map { problems.file[...$0] } ?? ""
+        let folder = ConfigurationFiles.folder(of: problems.file)
         let name = String(format.value.hasPrefix("./") ? format.value.dropFirst(2) : format.value[...])
         let path = name.hasPrefix("/") ? name : folder + name
         do throws(TextFailure) {

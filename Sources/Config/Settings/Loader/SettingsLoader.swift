@@ -36,6 +36,7 @@ package enum SettingsLoader {
             var settings = read(&root, secrets, origin: origin, needsKafka: needsKafka)
             settings.files = root.problems.formatFiles
             settings.files.texts[name] = file
+            (settings.files.path, settings.files.location) = (name, ConfigurationFiles.location(of: name))
             check(settings, root.problems)
             return settings
         }

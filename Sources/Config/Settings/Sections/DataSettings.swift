@@ -1,5 +1,4 @@
 // The `data` key, which puts the topics into the embedded log, and the services' files next to it.
-import Glibc
 
 extension SettingsLoader {
     static func dataFolder(_ root: inout Section, origin: TextOrigin) -> Located<String>? {
@@ -15,13 +14,11 @@ extension SettingsLoader {
     static func absolute(_ path: Located<String>, _ problems: Problems) -> Located<String> {
         var (path, names) = (path, path.value.split(separator: "/").filter { $0 != "." })
         if !path.value.hasPrefix("/") {
-            let file = realpath(problems.file, nil)
-            defer { free(file) }
-            guard let file else {
+            guard let file = ConfigurationFiles.location(of: problems.file) else {
                 problems.add(at: path, "must be an absolute path, because this configuration is not in a file")
                 return path
             }
-            names = String(cString: file).split(separator: "/").dropLast() + names
+            names = file.split(separator: "/").dropLast() + names
         }
         path.value = "/" + names.joined(separator: "/")
         return path

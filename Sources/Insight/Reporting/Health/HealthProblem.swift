@@ -30,6 +30,7 @@ package struct HealthProblem: Equatable, Sendable {
         case messagesOrphaned = "messages_orphaned"
         case actionsPaused = "actions_paused"
         case reloadRejected = "reload_rejected"
+        case configurationInvalid = "configuration_invalid"
         case editsLeftOut = "edits_left_out"
         case fitOutdated = "fit_outdated"
 

@@ -21,6 +21,8 @@ extension DaemonMetrics {
         status.sources = SourcesReport(intake?.intake)
         status.problems = loadProblems(status.daemon) + unserved.problems + clockProblems + ruleProblems + otherProblems
         status.problems += (status.sources?.problems ?? []) + statusProblems + (backups?.problems ?? [])
+        // One cause is one problem.
+        if settings.lastReloadFailed { status.problems.removeAll { $0.kind == .configurationInvalid } }
         let reasons = RejectionReason.allCases.sorted { $0.name < $1.name }
         for (topic, counts) in countsByTopic {
             for reason in reasons where counts.records[reason] > 0 {

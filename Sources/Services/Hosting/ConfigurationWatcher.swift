@@ -1,25 +1,27 @@
-// Reads the configuration again when it changes, for a cockpit that has its own process. It needs the playbooks' costs
-// for their results, the rules as the base of edits, and the whole configuration for uploads.
+// Reads the configuration again when it changes on the disk. A cockpit that has its own process needs the playbooks' costs
+// for their results, the rules as the base of edits, and the whole configuration for uploads. `rfmd serve` only needs to
+// know whether its next start would fail.
 import Config
 import Glibc
 import Settings
 
-struct ConfigurationWatcher {
+package struct ConfigurationWatcher {
     private let path: String
     /// The file and its format files, and their revisions when they were last read.
     private var files: ConfigurationFiles
     private var revisions: [[Int]?] = []
+    /// Whether the file could not be loaded after its latest change.
+    package private(set) var isInvalid = false
 
-    init(_ running: Configuration) { (path, files) = (running.settings.file, running.settings.files) }
+    package init(_ running: Configuration) { (path, files) = (running.settings.file, running.settings.files) }
 
     /// Returns the file's settings on the first call and after each change. Returns nil if the file is invalid, in
     /// which case the daemon rejects it too.
-    mutating func change() -> Configuration? {
+    package mutating func change() -> Configuration? {
         let current = files.texts.keys.sorted().map(Self.revision)
-        guard exchange(&revisions, with: current) != current,
-            let changed = try? Configuration.load(path, usesTopics: false)
-        else { return nil }
-        files = changed.settings.files
+        guard exchange(&revisions, with: current) != current else { return nil }
+        let changed = try? Configuration.load(path, usesTopics: false)
+        (files, isInvalid) = (changed?.settings.files ?? files, changed == nil)
         return changed
     }
 
