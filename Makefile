@@ -18,7 +18,7 @@ PGBOUNCER := .build/pgbouncer
 MARIADB := .build/mariadb
 RECEIVERS := .build/receivers
 SUPERMARKET := .build/supermarket
-TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl curl python3-venv postgresql-client-15 gdb
+TEST_PACKAGES := python3-jsonschema systemd xz-utils iproute2 valgrind openssl curl python3-venv postgresql-client-15 gdb restic
 # PgBouncer needs these.
 TEST_PACKAGES += libc-ares2 libevent-2.1-7
 # MariaDB's client, and what its server needs. libaio-dev brings libaio, whose own name differs between Debian's releases.

@@ -15,6 +15,7 @@ const REMEDIES = {
   service_stopped: 'reload',
   shards_unserved: 'status',
   snapshot_copies_failing: 'status',
+  secret_missing: 'status',
   pull_failed: 'status',
   orders_not_counted: 'status',
   status_unknown: 'status',

@@ -72,11 +72,15 @@ def import_orders(ledger: Ledger) -> None:
     ledger.acknowledged.update(orders)
 
 
+def enter_secret() -> None:
+    rfmd("add source standard --secret-file -", f"whsec_{base64.b64encode(SIGNING_KEY).decode()}\n")
+    container.await_health()
+
+
 def fill_shop() -> Ledger:
     ledger = Ledger()
     import_orders(ledger)
-    rfmd("add source standard --secret-file -", f"whsec_{base64.b64encode(SIGNING_KEY).decode()}\n")
-    container.await_health()
+    enter_secret()
     send_webhooks(ledger)
     container.await_totals(ledger)
     return ledger
@@ -114,15 +118,14 @@ def test_kill_and_restore() -> None:
 def test_lost_volume() -> None:
     start_new_container()
     ledger = fill_shop()
-    podman("exec", *documented("docker exec", "rfmd backup"))
-    pack, unpack = documented("docker exec", "> rfmd.tar"), documented("docker run", "< rfmd-DATE.tar")
-    archive = subprocess.check_output(command_line("exec", *pack[:pack.index(">")]), timeout=TIMEOUT)
+    save, restore = documented("docker exec", "rfmd backup -"), documented("docker run", "< shop.rfmbackup")
+    backup = subprocess.check_output(command_line("exec", *save[:save.index(">")]), timeout=TIMEOUT)
     container.stop()
     remove_containers_and_volumes()
-    command = command_line("run", "--network", "none", *unpack[:unpack.index("<")])
-    subprocess.run(command, input=archive, check=True, timeout=TIMEOUT)
-    podman(*ON_VOLUME, "restore", "--yes")
+    command = command_line("run", "--network", "none", *restore[:restore.index("<")])
+    subprocess.run(command, input=backup, check=True, timeout=TIMEOUT)
     start_new_container()
+    enter_secret()
     send_webhooks(ledger)
     container.await_totals(ledger)
 

@@ -21,6 +21,9 @@ extension Invocation {
     /// The value of --config, or else the path that the search has found.
     var configPath: String { value("config") ?? Self.shops.path(for: command) }
 
+    /// Whether the search has found any configuration but the package's example.
+    var findsShop: Bool { !Self.shops.isEmpty }
+
     /// The configuration of a command that only reads files, or nil for the built-in defaults. Such a command does not
     /// search, so that a script gives the same result in every folder.
     var configPathForFiles: String? {

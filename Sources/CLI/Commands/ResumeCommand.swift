@@ -5,10 +5,13 @@ import Config
 import Daemon
 import Folders
 import Intake
+import Model
 import Offline
 import Options
 import Poller
 import Pull
+import Refits
+import Repairs
 import Settings
 import TextIO
 import Threads
@@ -31,14 +34,26 @@ enum ResumeCommand {
             }
             return
         }
-        printError("Actions are paused, because \(ActionPause.reason).\n")
-        let outlook = PlaybookOutlook(configuration, published)
+        let (outlook, pause) = (PlaybookOutlook(configuration, published), published.pause)
+        let cause =
+            pause.holdsEverything
+            ? "Messages are held after a restore. Resuming drops everybody who waits for a campaign, and all unsent actions."
+            : "Actions are paused, because \(ActionPause.reason)."
         // The pause does not record what was lost, so all of the advice may apply.
-        let lines = outlook.playbooks + outlook.adviceOnLostEdits + outlook.adviceOnLostEntries
-        printError(lines.map { "\($0)\n" }.joined())
-        try invocation.confirm("Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
-        try topic.write([published.pause.confirmation])
-        printOut("Actions are resumed. Waiting customers enter their campaigns within an hour, outside quiet hours.\n")
+        let advice = outlook.adviceOnLostEdits + (pause.holdsEverything ? [] : outlook.adviceOnLostEntries)
+        printError(([cause] + outlook.playbooks + advice).map { "\($0)\n" }.joined())
+        guard pause.holdsEverything else {
+            try invocation.confirm(
+                "Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
+            try topic.write([pause.confirmation])
+            return printOut(
+                "Actions are resumed. Waiting customers enter their campaigns within an hour, outside quiet hours.\n")
+        }
+        try invocation.confirm("Have you repeated the opt-outs, erasures and uploads since the backup?")
+        let ending = HoldEnding(configuration, .terminal) { try BacklogCheck.partition(configuration) }
+        let (waits, actions) = try ending.run(pause, in: topic)
+        printOut(
+            "Dropped \(waits.counted("wait")) and \(actions.counted("unsent action")). rfmd sends messages again.\n")
     }
 
     private static func answerPulls(_ text: String, _ configuration: Configuration, _ invocation: Invocation) throws {

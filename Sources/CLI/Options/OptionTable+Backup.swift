@@ -24,12 +24,16 @@ extension OptionTable {
             Without FILE, this restores the newest state in backup.folder and snapshots.folder. If the records that \
             followed the backup are lost, it also uses newer snapshots. The snapshots are then set aside, not deleted.
 
+            In a folder without a configuration, a FILE of 'rfmd serve' brings its own, but no secrets. If the restore \
+            may have lost something, rfmd then sends only alerts, erasures and withdrawals until 'rfmd resume'. With \
+            --yes and an existing configuration, only actions and marketing destinations wait.
+
             Stop rfmd first, wherever it runs. The command checks the whole file, and prints what it will \
             do and what will be missing. On its next start, rfmd catches up with the inputs. If the command is \
             interrupted, run it again. '-' is standard input.
 
-            Tokens and users that may have been revoked since the backup stay off until you confirm them. The \
-            command asks for each by name. With --yes it does not, and they stay off unless you add --keep-access. \
+            Tokens and users that may have been revoked since the backup stay off until you confirm them, unless \
+            you add --keep-access. \
             A move keeps them all: the cockpit and the sender were stopped for the backup, and the daemon has not \
             worked since.
 

@@ -5,10 +5,14 @@ extension OptionTable {
     static let optionalYes = Option("yes", help: "do not ask for confirmation at a terminal")
 
     static let resume = CommandSpec(
-        "resume", "let the paused actions of campaigns continue", group: .operations,
+        "resume", "let paused actions and held messages continue", group: .operations,
         details: """
             rfmd pauses all actions if a recount or a rebuild cannot recover who has opted out, or who was \
             contacted recently. Send or import your opt-outs again, and then confirm that with this command.
+
+            A restore that may have lost something holds all messages but alerts, erasures and withdrawals. Repeat the \
+            opt-outs and erasures since the backup, and then run this command. It waits until rfmd has read them, and \
+            drops all waits and unsent actions, so that nobody gets a campaign twice.
 
             With contact.wait_for_orders, actions also wait while a source of orders has gone quiet. If the shop is only \
             closed, say so with --silence-is-real.

@@ -16,6 +16,8 @@ import Worker
 package struct ConfiguredDestination: Equatable {
     package var destination: Destination
     package var topics: DestinationTopics
+    /// If this is set, the destination must not be used.
+    package var missingSecret: MissingSecret?
 }
 
 extension Configuration {
@@ -27,11 +29,17 @@ extension Configuration {
     package typealias DestinationProblem = (problem: SettingsProblem, isUnavailable: Bool)
 
     /// Returns the destinations with their secrets, which only `rfmd deliver` needs. If `name` is given, only that
-    /// destination is read.
-    package func destinations(named name: String? = nil) throws(SettingsProblems) -> [ConfiguredDestination] {
+    /// destination is read. With `mayWait`, a secret that cannot be read is no error.
+    package func destinations(named name: String? = nil, mayWait: Bool = false) throws(SettingsProblems)
+        -> [ConfiguredDestination]
+    {
         var problems: [DestinationProblem] = []
-        let destinations = settings.destinations.filter { name == nil || $0.name.value == name }.map {
-            ConfiguredDestination(destination: applyingRules(to: destination($0, &problems)), topics: topics(of: $0))
+        let destinations = settings.destinations.filter { name == nil || $0.name.value == name }.map { written in
+            var own: [DestinationProblem] = []
+            let destination = applyingRules(to: destination(written, &own))
+            let missing = mayWait ? MissingSecret(of: written, taking: &own) : nil
+            problems += own
+            return ConfiguredDestination(destination: destination, topics: topics(of: written), missingSecret: missing)
         }
         guard problems.isEmpty else { throw SettingsProblems(problems: problems.map(\.problem)) }
         return destinations

@@ -83,7 +83,8 @@ extension Configuration {
                 var problems: [DestinationProblem] = []
                 if let source = source(of: pull, cancellation, &problems), problems.isEmpty { return source }
                 let text = problems.map { "\($0.problem.key): \($0.problem.message)" }.joined(separator: "; ")
-                throw PullFailure(text, remedy: "correct the secret, and let the daemon read it")
+                let command = ["source", pull.kind.value, "--topic", pull.topic.value]
+                throw PullFailure(text, remedy: MissingSecret.remedy(command: command))
             }
         }
     }

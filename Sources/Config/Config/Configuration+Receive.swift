@@ -20,11 +20,25 @@ extension Configuration {
     }
 
     /// Returns the routes with their secrets.
-    package func receiveRoutes() throws(SettingsProblems) -> [ReceiveRoute] {
-        let results = settings.receive.routes.map(route)
-        let problems = results.flatMap(\.problems).map(\.problem)
+    package func receiveRoutes() throws(SettingsProblems) -> [ReceiveRoute] { try receiveRoutes(mayWait: false).routes }
+
+    /// With `mayWait`, a secret that cannot be read is no error. `waiting` has the paths of such routes.
+    package func receiveRoutes(mayWait: Bool) throws(SettingsProblems) -> (
+        routes: [ReceiveRoute], waiting: [String: MissingSecret]
+    ) {
+        var (routes, waiting, problems) = ([ReceiveRoute](), [String: MissingSecret](), [SettingsProblem]())
+        for written in settings.receive.routes {
+            var (route, own) = route(written)
+            if let route {
+                routes.append(route)
+                if mayWait {
+                    waiting[route.path] = MissingSecret(of: "the webhook at \(route.path)", taking: &own, command: nil)
+                }
+            }
+            problems += own.map(\.problem)
+        }
         guard problems.isEmpty else { throw SettingsProblems(problems: problems) }
-        return results.compactMap(\.route)
+        return (routes, waiting)
     }
 
     /// Returns what would keep `rfmd receive` from starting.

@@ -15,7 +15,8 @@ extension Settings {
     /// inputs exist before rfmd, and hold the history.
     package var beginsWithImport: Bool { hasEmbeddedLog }
 
-    /// Whether the path of a secret starts at the configuration file, so that the shop can be moved as a whole.
+    /// Whether the path of a secret starts at the configuration file, so that the shop can be moved as a whole. Its
+    /// backups then hold the configuration.
     package var hasMovableFolder: Bool { hasEmbeddedLog }
 
     /// Whether the topics can be out of reach while rfmd runs. Webhooks then need a spool, and a write that failed may

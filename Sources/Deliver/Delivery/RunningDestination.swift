@@ -81,13 +81,14 @@ package final class RunningDestination: DestinationRunner {
     private static let drainTime: Int64 = 5_000
 
     /// Starts both threads. `report` is called from either of them. `erasures` returns the list of erased customers,
-    /// and is nil if erasure is not configured. Sending begins once `maySend` returns true. Both threads wait while
-    /// `clock` holds a leap, because nobody knows whether the queued messages are out of date.
+    /// and is nil if erasure is not configured. Sending begins once `maySend` returns true. Only alerts are
+    /// sent while `clock` holds a leap.
     package init(
         _ destination: Destination, _ topics: DestinationTopics, _ queue: DeliveryQueue, _ ports: FeedPorts,
         erasures: (@Sendable () -> KnownErasures)? = nil, refusals: KnownRefusals? = nil,
         clock: TrustedClock = TrustedClock(),
         inboxes: @escaping @Sendable () -> InboxGuard? = { nil },
+        hold: @escaping @Sendable () -> HoldState = { .free },
         maySend: @escaping @Sendable () -> Bool = { true },
         report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
@@ -96,7 +97,7 @@ package final class RunningDestination: DestinationRunner {
         self.clock = clock
         feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
         senderThread.start("sender") { [self] in
-            senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send(inboxes()) } }
+            senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send(inboxes(), hold) } }
         }
     }
 
@@ -126,10 +127,9 @@ package final class RunningDestination: DestinationRunner {
 
     /// Reads until the destination stops or something fails.
     private func read(_ ports: FeedPorts) {
-        if clock.isHeld { return }
         let feed = TopicFeed(destination, topics, queue, ports, clock: clock, report: report)
         do {
-            while feedThread.shouldRun && !clock.isHeld {
+            while feedThread.shouldRun {
                 if try feed.step() { wakeSender.withLock { $0 }() }
                 let (lag, isHealthy) = (feed.lag, feed.isHealthy)
                 // Without an arm, the destination lacks the quiet hours and consents, so its actions must wait.
@@ -148,18 +148,21 @@ package final class RunningDestination: DestinationRunner {
         }
     }
 
-    /// Sends until the destination stops or its queue fails.
-    private func send(_ inboxes: InboxGuard?) {
-        if clock.isHeld { return }
+    /// Sends until the destination stops, its queue fails, or a held leap begins or ends.
+    private func send(_ inboxes: InboxGuard?, _ hold: @escaping () -> HoldState) {
+        let isLeapHeld = clock.isHeld
         let pool = WebPool(for: destination)
         let wake = pool.wake
         wakeSender.withLock { $0 = wake }
         do throws(DatabaseFailure) {
-            let sender = try Sender(
-                destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
-                refusals: refusals, inboxes: inboxes,
-                now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
-            while senderThread.shouldRun && !clock.isHeld {
+            let sender =
+                isLeapHeld
+                ? try alertSender(pool)
+                : try Sender(
+                    destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
+                    refusals: refusals, inboxes: inboxes, hold: hold,
+                    now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
+            while senderThread.shouldRun && clock.isHeld == isLeapHeld {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)
                 state.withLock {
@@ -171,5 +174,13 @@ package final class RunningDestination: DestinationRunner {
             state.withLock { $0.queueProblem = error.text }
             report(.stalled("the queue cannot be used: \(error.text)"))
         }
+    }
+
+    /// Returns the sender for a held leap. The clock then stands still, but retries and digests need time to pass.
+    private func alertSender(_ pool: WebPool) throws(DatabaseFailure) -> Sender {
+        let offset = clock.now() - clock.elapsed()
+        return try Sender(
+            destination, queue, pool, hold: { .held(.leap) }, now: { [clock] in offset + clock.elapsed() },
+            actionsReadAt: { nil }, report: report)
     }
 }

@@ -49,3 +49,16 @@ extension KnownTime {
 
     package static let remedy = "correct the clock or, if it is right, run 'rfmd resume --clock-is-right'"
 }
+
+extension TrustedClock {
+    /// The guarded clock of a shop. Every deadline that is stored must come from it.
+    package convenience init(_ settings: Settings) { self.init(known: KnownTime(settings)) }
+}
+
+extension Settings {
+    /// Refuses a step that would store the wrong date whichever time turns out to be right. `outcome` begins the error.
+    package func requireTrustedClock(_ outcome: String) throws(TextFailure) {
+        guard TrustedClock(self).isHeld else { return }
+        throw TextFailure(text: "\(outcome), because the clock has leapt ahead: \(KnownTime.remedy)")
+    }
+}

@@ -83,9 +83,10 @@ package struct ServiceFile {
         return try TokenStore(path)
     }
 
-    /// Writes a consistent copy of each file that exists on this machine. Returns a problem for each one that is damaged
+    /// Writes the configuration, and a consistent copy of each file that exists on this machine. Returns a problem for each one that is damaged
     /// or unreadable, which must not keep the rest from being saved.
     package static func backUp(_ settings: Settings, to writer: BackupWriter) throws(TextFailure) -> [String] {
+        try SavedConfiguration.backUp(settings, to: writer)
         let files = all(settings)
         func areStopped() -> Bool { !Set(files.map(\.folder)).contains(where: SenderLock.isHeld) }
         let wereStoppedBefore = areStopped()

@@ -54,7 +54,7 @@ package final class ServiceFileRestore {
     /// The names of the copies that come from the former configuration's folders, and so lack nothing.
     private var takenOver: Set<String> = []
     private var formerFolders: Set<String> = []
-    /// What happens to each file of the backup.
+    /// What happens to the files of the backup, apart from those that are simply missing or intact.
     package private(set) var plan: [String] = []
     /// The files of the backup that have no place in this configuration.
     package private(set) var leftOut: [String] = []
@@ -103,15 +103,15 @@ package final class ServiceFileRestore {
 
     /// Takes a file of the backup, and decides whether it is needed. This writes only to a temporary folder.
     package func stage(_ name: String, _ chunks: (ByteSink) throws(TextFailure) -> Void) throws(TextFailure) {
-        if takenOver.contains(name) { return }
-        let copy = "\(scratch.path)/\(plan.count)"
+        if takenOver.contains(name) || SavedConfiguration.owns(name) { return }
+        let copy = "\(scratch.path)/\(name.percentEncoded)"
         try StreamFile.write(copy) { sink throws(TextFailure) in try chunks(sink) }
         guard let file = place(of: name, copy: copy) else {
             unlink(copy)
             return leftOut.append("\(name.debugDescription): its messages, because no such destination is configured")
         }
         let defect = try explaining(file) { try survey.add(file, copy: copy) }
-        plan.append(sentence(about: file, defect))
+        if let defect, defect != .missing { plan.append(sentence(about: file, defect)) }
         if defect == nil && file.isDatabase {
             unlink(copy)
             return
@@ -135,9 +135,7 @@ package final class ServiceFileRestore {
         return .queue(of: destination, kind: kind, in: configuration.settings.deliver.folder.value)
     }
 
-    private func sentence(about file: ServiceFile, _ defect: ServiceFileSurvey.Defect?) -> String {
-        guard let defect else { return "\(file.path) is intact, and stays." }
-        if defect == .missing { return "\(file.path) is missing, and is restored." }
+    private func sentence(about file: ServiceFile, _ defect: ServiceFileSurvey.Defect) -> String {
         let cleanUp = configuration.erasure == nil ? "" : ", which \(file.service.title) deletes within erasure.within"
         return "\(file.path) \(defect.rawValue), and is replaced. "
             + "It is set aside as \(SetAsideCopy.path(of: file.path, label: label))\(cleanUp)."

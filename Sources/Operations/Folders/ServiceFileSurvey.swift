@@ -87,6 +87,14 @@ package struct ServiceFileSurvey {
     /// after the backup with it.
     func isCurrent(_ file: ServiceFile) -> Bool { defects[file.name] == nil && !hasLostFolder(file.service) }
 
+    /// Counts the files that are missing and those that are intact, or is nil if there are neither.
+    package var summary: String? {
+        let (missing, intact) = (defects.values.count { $0 == .missing }, saved.count - defects.count)
+        let parts = [(missing, "restore", "missing"), (intact, "keep", "intact")].filter { $0.0 > 0 }
+            .map { "\($1) \($0.counted("\($2) file"))" }
+        return parts.isEmpty ? nil : "For the cockpit and the sender, \(parts.joined(separator: " and "))."
+    }
+
     /// What people may have entered since the backup into the stores that are lost. It names no file, because a lost
     /// folder does not show which of them existed.
     package var lostEntries: [String] {

@@ -16,10 +16,11 @@ extension LiveRestorePorts {
         return try source.restore(nil) { try Restore(options, self, open: $0) }?.plan
     }
 
-    /// Changes the shop. If this is interrupted, it can be run again.
-    package func carryOut(_ restore: Restore, _ files: ServiceFileRestore, from former: LiveRestorePorts?, isMove: Bool)
-        throws
-    {
+    /// Changes the shop. If this is interrupted, it can be run again. `beforeFinish` runs before the daemon is let in.
+    package func carryOut(
+        _ restore: Restore, _ files: ServiceFileRestore, from former: LiveRestorePorts?, isMove: Bool,
+        beforeFinish: () throws -> Void
+    ) throws {
         if isMove { try former?.deletion.awaitEmptyGroup() }
         restore.readerOffsets = try files.positions(isMove: isMove)
         if restore.plan.lacksPlaybookEntries {
@@ -33,6 +34,7 @@ extension LiveRestorePorts {
             }
             try removeUndoneImport(of: restore)
             if let former { try moveDeadLetters(from: former, restore) }
+            try beforeFinish()
         }
     }
 

@@ -31,12 +31,23 @@ package final class ReceiverProcess {
     private var isStopping = false
     /// Limits the memory that strangers can fill with the bodies of unfinished requests.
     package var maxBufferedBytes = Int.max
+    /// Whether a route whose secret cannot be read responds with 503, instead of stopping the start.
+    package var waitsForSecrets = false
+    private var waiting: [String: MissingSecret] = [:] {
+        didSet {
+            status.state.withLock { [waiting] in
+                $0.missingSecrets = waiting.sorted { $0.key < $1.key }.map(\.value.problem)
+            }
+        }
+    }
     private let keyPrefix = "webhook-\(UInt64.random(in: 0...UInt64.max))-"
     private var recordCount = 0
 
     package init(_ configuration: Configuration, on host: any ServiceHost) {
         (startedWith, self.host) = (configuration, host)
-        status = ReceiverStatus(WebhookNotes(configuration.settings), terms: configuration.settings.terms)
+        status = ReceiverStatus(
+            WebhookNotes(configuration.settings), terms: configuration.settings.terms,
+            clock: TrustedClock(configuration.settings))
     }
 
     package func run() throws(SettingsProblems) -> Int32 {
@@ -67,7 +78,7 @@ package final class ReceiverProcess {
         if configuration.settings.receive.routes.isEmpty {
             throw TextFailure(text: "\(configuration.settings.file) needs receive.routes: see docs/orders/webhooks.md")
         }
-        routes = try configuration.receiveRoutes()
+        (routes, waiting) = try configuration.receiveRoutes(mayWait: waitsForSecrets)
         let pulled = configuration.topicsCoveredByPulls
         status.watch.use(routes.filter { !pulled.contains($0.topic) }, hasPull: !pulled.isEmpty)
     }
@@ -109,7 +120,7 @@ package final class ReceiverProcess {
             }
             timeout = server.poll(at: now)
         }
-        status.watch.note(isAvailable: status.problem == nil, isStopping: true, now: TrustedClock.systemClocks().real)
+        status.watch.note(isAvailable: status.problem == nil, isStopping: true, now: status.clock.now())
         withExtendedLifetime(monitor) {}
     }
 
@@ -147,7 +158,7 @@ package final class ReceiverProcess {
                 }
                 if problem == nil && !wasReady { logger.notice(.ready, "the receiver is ready", readyFields) }
                 wasReady = problem == nil
-                status.watch.note(isAvailable: wasReady, now: TrustedClock.systemClocks().real)
+                status.watch.note(isAvailable: wasReady, now: status.clock.now())
             }
             // A spool is ready at once, whereas asking an absent broker takes a while.
             if hasSpool { logReadiness() }
@@ -184,15 +195,15 @@ package final class ReceiverProcess {
             status.count(outcome, at: code == 503 ? "" : route.path, topic: route.topic)
         }
         guard request.method == "POST" else { return respond(405, "wrong_method") }
-        let now = TrustedClock.systemClocks().real
-        switch throttle.verify(request, at: route, now: now) {
+        if waiting[route.path] != nil { return respond(503, "unavailable") }
+        switch throttle.verify(request, at: route, now: TrustedClock.systemClocks().real) {
         case .ping: respond(200, "ping")
         case .refused(let refusal):
             logRefusal(refusal.advice, at: route.path)
             respond(refusal.status, refusal.rawValue)
         case .records(let records):
             guard let producer, !isStopping else { return respond(503, "unavailable") }
-            status.watch.noteWebhook(at: route, headers: request.headers, now: now)
+            status.watch.noteWebhook(at: route, headers: request.headers, now: status.clock.now())
             store(records, of: route, with: producer) { [self] in
                 guard let failure = $0 else { return respond(200, "stored") }
                 logUnconfirmed(failure.text)

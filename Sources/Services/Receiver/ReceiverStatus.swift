@@ -26,6 +26,7 @@ final class ReceiverStatus: Sendable {
         var unknownPaths: [String: (path: String, time: Int64)] = [:]
         var neededTopics: [String] = []
         /// The topics that the brokers last listed, or nil if none responded.
+        var missingSecrets: [HealthProblem] = []
         var knownTopics: [String: Int32]?
         /// Why the embedded log cannot store a webhook, if it cannot.
         var logProblem: String?
@@ -34,10 +35,13 @@ final class ReceiverStatus: Sendable {
 
     let state = Mutex(State())
     let watch: WebhookWatch
+    let clock: TrustedClock
+    private var problems: [HealthProblem] { watch.problems(now: clock.now()) + state.withLock(\.missingSecrets) }
     private let terms: TransportTerms
     private var spool: Spool? { state.withLock { $0.spool } }
 
-    init(_ notes: WebhookNotes? = nil, terms: TransportTerms = .kafka) {
+    init(_ notes: WebhookNotes? = nil, terms: TransportTerms = .kafka, clock: TrustedClock = TrustedClock()) {
+        self.clock = clock
         watch = WebhookWatch(notes)
         self.terms = terms
     }
@@ -111,7 +115,7 @@ final class ReceiverStatus: Sendable {
             "rfmd_receive_last_stored_timestamp_seconds", .gauge, "When a webhook was last stored.",
             seconds(state.storedAt))
         metrics.add("rfmd_receive_ready", .gauge, "1 while webhooks can be stored.", problem == nil ? 1 : 0)
-        watch.problems(now: TrustedClock.systemClocks().real).add(to: &metrics)
+        problems.add(to: &metrics)
         if let spool = state.spool {
             let lengths = (try? spool.lengths()) ?? [:]
             func records(rejected: Bool) -> Samples {
@@ -158,7 +162,7 @@ final class ReceiverStatus: Sendable {
     }
 
     var report: ServiceStatus {
-        var report = ServiceStatus(problems: watch.problems(now: TrustedClock.systemClocks().real))
+        var report = ServiceStatus(problems: problems)
         report.unknownPaths = unknownPaths
         for (topic, counts) in state.withLock(\.refusals) {
             for (reason, count) in counts.sorted(by: <) where count > 0 {

@@ -33,7 +33,8 @@ struct DeliveryEndpoints {
     var problems: [HealthProblem] {
         let remedy = "'rfmd deliver status' says why, and what to do"
         let paused = statuses.filter { $0.problem != nil }.map {
-            HealthProblem(.destinationPaused, "the destination '\($0.name)' is \($0.state)", remedy: remedy)
+            $0.missingSecret?.problem
+                ?? HealthProblem(.destinationPaused, "the destination '\($0.name)' is \($0.state)", remedy: remedy)
         }
         let orphaned = orphans.map {
             let text = "messages wait for the destination '\($0.destination)', which is no longer configured"

@@ -95,7 +95,10 @@ package final class DeliveryService: Sendable {
     private func listenToCockpit() {
         do throws(HTTPFailure) {
             let server = try SenderSocket(in: folder).listen { [weak self] name in
-                self?.slots.withLock { $0.first { $0.name == name && !$0.isRemoved }?.configured.destination }
+                self?.slots.withLock {
+                    $0.first { $0.name == name && !$0.isRemoved && $0.configured.missingSecret == nil }?.configured
+                        .destination
+                }
             } capped: { [versions, folder] time in
                 versions.inboxRules.cappedInboxes(at: time, queuePaths: QueueFolder.paths(in: folder))
             }
@@ -104,10 +107,10 @@ package final class DeliveryService: Sendable {
     }
 
     /// Applies the configuration's destinations. If it throws, nothing has changed.
-    func reload(_ configuration: Configuration) throws(TextFailure) {
+    func reload(_ configuration: Configuration, waitsForSecrets: Bool = false) throws(TextFailure) {
         try configuration.requireNoRestart(of: .sender, after: startedWith)
         do throws(SettingsProblems) {
-            let destinations = try configuration.destinations()
+            let destinations = try configuration.destinations(mayWait: waitsForSecrets)
             versions.reload(configuration)
             apply(destinations)
         } catch {
@@ -182,6 +185,12 @@ package final class DeliveryService: Sendable {
     private func start(_ slot: inout Slot) {
         let (destination, log) = (slot.configured.destination, slot.log)
         let path = DeliveryQueue.path(of: slot.name, in: folder)
+        // A queue collects its messages meanwhile, but a table has none.
+        let hasSecrets = slot.configured.missingSecret == nil
+        if !hasSecrets && destination.kind == .postgres {
+            slot.opensAt = .max
+            return
+        }
         var erasures: (@Sendable () -> KnownErasures)?
         if let watch { erasures = { watch.known } }
         do throws(DatabaseFailure) {
@@ -204,6 +213,7 @@ package final class DeliveryService: Sendable {
                 let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
                 let restoredAt = try queue.restoreTimeOfWaitingEvents()
                 let readsPause = readsLedger || watch != nil && restoredAt != nil
+                let holds = mayBePaused || startedWith.settings.ownsAllTopics ? versions.start(isRequired: false) : nil
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsPause ? versions.start(isRequired: readsLedger && mayBePaused) : nil,
@@ -214,7 +224,8 @@ package final class DeliveryService: Sendable {
                             queuePaths: { QueueFolder.paths(in: folder) }
                         )
                     },
-                    maySend: { [versions] in versions.isCurrent(destination) },
+                    hold: { holds?.hold ?? .free },
+                    maySend: { [versions] in hasSecrets && versions.isCurrent(destination) },
                     report: { [orphanWatch] event in
                         if case .unknownDestination(let name) = event { orphanWatch.expectActions(for: name, log) }
                         log.record(event)
@@ -239,20 +250,19 @@ package final class DeliveryService: Sendable {
 
     /// Whether every destination with an open queue has stored its starting offsets.
     var hasStartingOffsets: Bool {
-        // No destination reads during a held leap, which may last for longer than a service may take to start.
-        if clock.isHeld { return true }
-        return slots.withLock { $0 }.allSatisfy {
+        slots.withLock { $0 }.allSatisfy {
             $0.isRemoved || !($0.running is RunningDestination) || $0.running?.status.lag != nil
         }
     }
 
     var statuses: [DestinationStatus] {
-        let now = TrustedClock.systemClocks().real
+        let now = clock.now()
         let erasureProblem = watch?.known.problem
         return slots.withLock { $0 }.filter { !$0.isRemoved }.map { slot in
             var running = slot.running?.status
             let problems: [String?] = [
-                slot.openingProblem, running?.queueProblem, running?.readingProblem,
+                slot.configured.missingSecret?.text, slot.openingProblem, running?.queueProblem,
+                running?.readingProblem,
                 slot.running is RunningTable ? nil : erasureProblem, running?.lookupProblem,
             ]
             let problem = problems.compactMap(\.self).first
@@ -265,7 +275,8 @@ package final class DeliveryService: Sendable {
                 lag: running?.lag,
                 oldestSeconds: running?.oldestQueuedAt.map { max(0, now - $0) / 1_000 },
                 fill: running.map { destination.fill($0.counts) } ?? 0, queueLimit: destination.queueLimit,
-                lostAt: running?.lostAt, responses: slot.log.responses, actions: running?.deliveredActions ?? [])
+                lostAt: running?.lostAt, responses: slot.log.responses, actions: running?.deliveredActions ?? [],
+                missingSecret: slot.configured.missingSecret)
         }
     }
 

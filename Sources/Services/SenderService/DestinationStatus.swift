@@ -1,6 +1,7 @@
 // One destination's state and counts, as /status, /metrics and `rfmd deliver status` report them. A destination is a
 // webhook, chat or marketing system to which the sender (`rfmd deliver`) passes events.
 import Codec
+import Config
 import Delivery
 
 package struct DestinationStatus: Sendable {
@@ -21,6 +22,7 @@ package struct DestinationStatus: Sendable {
     var lostAt: Int64?
     var responses: [String: Int64] = [:]
     package var actions: [DeliveredActions] = []
+    var missingSecret: MissingSecret?
 
     package var isFull: Bool { fill >= queueLimit }
 

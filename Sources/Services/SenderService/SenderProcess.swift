@@ -15,13 +15,17 @@ package final class SenderProcess {
     private var logger: Logger { host.logger }
     private var notifier: ServiceNotifier { host.notifier }
     private var service: DeliveryService?
+    /// Whether a destination whose secret cannot be read waits, instead of stopping the start.
+    private let waitsForSecrets: Bool
 
-    package init(on host: any ServiceHost) { self.host = host }
+    package init(on host: any ServiceHost, waitsForSecrets: Bool = false) {
+        (self.host, self.waitsForSecrets) = (host, waitsForSecrets)
+    }
 
     package func run(_ configuration: Configuration) -> Int32 {
         host.onReload = { [unowned self] in reload(for: $0, after: configuration) }
         let destinations: [ConfiguredDestination]
-        do throws(SettingsProblems) { destinations = try configuration.destinations() } catch {
+        do throws(SettingsProblems) { destinations = try configuration.destinations(mayWait: waitsForSecrets) } catch {
             printProblems(error)
             notifier.status(error.text)
             return ExitCode.configuration
@@ -83,7 +87,7 @@ package final class SenderProcess {
 
     private func reload(for request: ReloadRequest, after running: Configuration) {
         request.carryOut(logger) {
-            try service?.reload(request.configuration(after: running))
+            try service?.reload(request.configuration(after: running), waitsForSecrets: waitsForSecrets)
             return service?.orphans.map(\.text) ?? []
         }
     }

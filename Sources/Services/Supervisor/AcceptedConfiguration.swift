@@ -33,14 +33,18 @@ final class AcceptedConfiguration {
         /// Lets commands use the configuration too.
         private let offer: Mutex<MemoryFile?>
         let isFileInvalid = Atomic(false)
+        /// The errors of the secrets that could not be read when the configuration was accepted.
+        let awaitedSecrets: Mutex<[String]>
 
         init(_ configuration: Configuration) {
             self.configuration = Mutex(configuration)
+            awaitedSecrets = Mutex(configuration.unreadableSecrets.map(\.message))
             offer = Mutex(AcceptedFiles.offer(configuration.settings.files))
         }
 
         func accept(_ next: Configuration) {
             configuration.withLock { $0 = next }
+            awaitedSecrets.withLock { $0 = next.unreadableSecrets.map(\.message) }
             offer.withLock { $0 = AcceptedFiles.offer(next.settings.files) }
         }
     }
@@ -125,9 +129,13 @@ final class AcceptedConfiguration {
     /// One of `others` that has failed has no say, so that it never keeps the rest from being corrected.
     private func objections(of others: [HostedService], to next: Configuration) -> [String] {
         do throws(SettingsProblems) {
-            if services.receiver.problem == nil { _ = try next.receiveRoutes() }
-            if services.sender.problem == nil { _ = try next.destinations() }
+            if services.receiver.problem == nil { _ = try next.receiveRoutes(mayWait: true) }
+            if services.sender.problem == nil { _ = try next.destinations(mayWait: true) }
         } catch { return [error.text] }
+        // Secrets can be entered one at a time after a restore, but a file that names a further missing one has a slip.
+        let awaited = value.awaitedSecrets.withLock { $0 }
+        let slips = next.unreadableSecrets.filter { !awaited.contains($0.message) }
+        if !slips.isEmpty { return [SettingsProblems(problems: slips).text] }
         let problems = next.reloadProblems(of: others.filter(\.isRunning).map(\.name), after: current)
         if !problems.isEmpty || services.daemon.isRunning { return problems }
         return objectionsOfStoppedDaemon(to: next)

@@ -101,6 +101,7 @@ package final class ServeProcess {
                 let process = ReceiverProcess(configuration, on: host)
                 // Here, running out of memory would end the other services too.
                 process.maxBufferedBytes = 32 << 20
+                process.waitsForSecrets = true
                 return try process.run()
             }
         }
@@ -110,7 +111,7 @@ package final class ServeProcess {
             CockpitProcess($0, on: $1, answersReloads: true).run(
                 commands: hooks.pageCommands($0), printLink: nil)
         }
-        startIfDue(sender) { SenderProcess(on: $1).run($0) }
+        startIfDue(sender) { SenderProcess(on: $1, waitsForSecrets: true).run($0) }
     }
 
     private func startDaemonIfDue() {

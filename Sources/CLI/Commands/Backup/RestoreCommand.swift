@@ -11,12 +11,14 @@ import Options
 import Processes
 import Repairs
 import Settings
+import Setup
 import TextIO
 import Threads
 import Worker
 
 enum RestoreCommand {
-    static func run(_ invocation: Invocation) throws {
+    static func run(_ given: Invocation) throws {
+        var invocation = given
         let from = try invocation.value("from").map { text in
             let time = ["earliest": .min, "latest": .max][text] ?? CivilTime.parse(text)
             if let time { return time }
@@ -26,8 +28,16 @@ enum RestoreCommand {
             try configuration.brokers(instance: "restore").ask(LiveRestorePorts(configuration, .terminal))
         }
         let snapshots = try RestoreSource.Snapshots(invocation)
-        let configuration = try invocation.configuration()
         let file = try invocation.operands.first.map(BackupReader.opener)
+        let saved = try file.flatMap { try invocation.useConfiguration(in: $0) }
+        let configuration = try invocation.configuration()
+        if !invocation.flags.contains("dry-run") {
+            try configuration.settings.requireTrustedClock("nothing was restored")
+        }
+        // The plan needs a log. A folder that was empty stays so, unless the plan is carried out.
+        var unusedData =
+            saved == nil ? nil : configuration.settings.data.flatMap { access($0.value, F_OK) == 0 ? nil : $0 }
+        defer { if let unusedData { removeEmptyLog(in: unusedData.value) } }
         try configuration.prepareDataFolder()
         let ports = try connect(configuration)
         let former = try invocation.value("old-config").map { try connect(Configuration.load($0)) }
@@ -39,6 +49,9 @@ enum RestoreCommand {
         options.former = former.map { ($0.configuration.outputs, $0.options.ladders, $0.options.optionalOutputs) }
         (options.from, options.acceptsLoss) = (from, invocation.flags.contains("accept-loss"))
         options.undoesImports = invocation.flags.contains("without-imports")
+        // A script that restores an existing installation does not expect to resume its webhooks.
+        options.holdsEverything = !options.undoesImports && (saved != nil || !invocation.flags.contains("yes"))
+        if options.holdsEverything && !configuration.settings.destinations.isEmpty { options.contactsCustomers = true }
         let source = try RestoreSource(configuration, .terminal, options, snapshots: snapshots)
         defer { source.fetchedCopies.discardUnused() }
         var files = try ServiceFileRestore(configuration, cluster: ports.id)
@@ -58,8 +71,9 @@ enum RestoreCommand {
         if options.ownsInputs && !invocation.flags.contains("dry-run") { try files.checkServicesAreStopped() }
         let keepsAccess = invocation.flags.contains("keep-access") || restore.plan.hasStayedStopped
         printOut(
-            RestorePlanText(restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess).text
-        )
+            RestorePlanText(
+                restore: restore, source: source, files: files, ports: ports, keepsAccess: keepsAccess, saved: saved
+            ).text)
         if invocation.flags.contains("dry-run") {
             let isServe = invocation.installation(configuration.settings).isServe
             let services = isServe ? "rfmd" : "every daemon, the cockpit and the sender"
@@ -68,23 +82,31 @@ enum RestoreCommand {
         try restore.checkLosses()
         try files.checkServicesAreStopped()
         try invocation.confirm("\(configuration.stateOwner)\nRestore this backup?")
-        let prompt = invocation.flags.contains("yes") ? nil : Prompt()
-        for credential in files.doubtfulAccess {
-            if keepsAccess || prompt?.agrees("Should the \(credential) still have access?") == true {
-                files.confirmedAccess.insert(credential)
-            }
-        }
+        unusedData = nil
+        if keepsAccess { files.confirmedAccess = Set(files.doubtfulAccess) }
         try adding("The restore has not finished. Fix the cause, and run the same command again.") {
             try source.keepRemains()
-            try ports.carryOut(restore, files, from: former, isMove: isMove)
+            try ports.carryOut(restore, files, from: former, isMove: isMove) { try saved?.write() }
         }
         printOut("The backup is restored. On its next start, rfmd catches up with the inputs.\n")
-        if restore.plan.pausesActions {
+        if let names = saved?.portable.secretFiles, !names.isEmpty {
+            printOut("A backup holds no secret. Whatever needs one of these files waits until you put it back:\n")
+            printOut(names.map { "  \($0)\n" }.joined())
+        }
+        if restore.plan.holdsEverything {
+            printOut("Once rfmd runs, repeat the opt-outs and erasures since the backup, and then run:\n")
+            printOut("  \(invocation.suggestedCommand(["resume"]))\n")
+        } else if restore.plan.pausesActions {
             printOut("Actions and marketing destinations stay paused until 'rfmd resume'.\n")
         }
         printUnconfirmedAccess(files, invocation)
         if isMove, let former { printLeftovers(of: former.configuration, configuration.settings) }
         invocation.startStep(configuration.settings).show()
+    }
+
+    private static func removeEmptyLog(in folder: String) {
+        for name in Files.names(inFolder: folder) ?? [] { unlink("\(folder)/\(name)") }
+        rmdir(folder)
     }
 
     /// Lists what to delete after a move from the embedded log. It does not name the whole data folder, which may also
@@ -113,6 +135,20 @@ enum RestoreCommand {
 
     private static func adding<Result>(_ advice: String, _ body: () throws -> Result) throws -> Result {
         do { return try body() } catch { throw TextFailure(text: "\(failureText(error))\n\(advice)") }
+    }
+}
+
+extension Invocation {
+    /// If the shop has no configuration, makes this command use the backup's, and returns that.
+    fileprivate mutating func useConfiguration(in open: RestoreSource.Opener) throws -> SavedConfiguration? {
+        let path = value("config") ?? (findsShop ? configPath : NewConfigurationFile.defaultName)
+        var status = stat()
+        guard lstat(path, &status) != 0, errno == ENOENT else { return nil }
+        let saved = try SavedConfiguration(in: open(), for: path) { folder in
+            "\(folder)/rfmd-data/cockpit.socket".utf8.count > StatePaths.maxSocketBytes ? StatePaths.shortSocket() : nil
+        }
+        if saved != nil { (values["config"], repeated["config"]) = (path, [path]) }
+        return saved
     }
 }
 

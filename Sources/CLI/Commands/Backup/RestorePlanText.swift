@@ -17,6 +17,8 @@ struct RestorePlanText {
     let ports: LiveRestorePorts
     /// Whether all tokens and users keep their access without being confirmed one by one.
     let keepsAccess: Bool
+    /// The backup's configuration, if the shop has none of its own.
+    let saved: SavedConfiguration?
 
     private var plan: RestorePlan { restore.plan }
     private var backup: BackupManifest { plan.backup }
@@ -24,8 +26,14 @@ struct RestorePlanText {
     private var isElsewhere: Bool { backup.clusterID != ports.id }
     private var terms: TransportTerms { configuration.settings.terms }
 
+    /// Whether nothing but the backup is left of a shop on the embedded log. One sentence then describes every loss.
+    private var hasOnlyBackup: Bool {
+        configuration.settings.ownsAllTopics && isElsewhere && plan.originOffsets.isEmpty && !source.usesSnapshots
+            && !source.hasNewerTopics && plan.holdsEverything
+    }
+
     var text: String {
-        let lostEntries = plan.hasStayedStopped ? [] : files.survey.lostEntries
+        let lostEntries = plan.hasStayedStopped || hasOnlyBackup ? [] : files.survey.lostEntries
         let harm = [
             section("These will be MISSING, unless you first declare them as the backup does:", undeclaredFields),
             section("These will be MISSING:", losses), section("These may be missing:", doubts),
@@ -33,13 +41,20 @@ struct RestorePlanText {
             section("These may be sent AGAIN:", repeats),
         ].joined()
         return [
-            "\(origin) \(backup.customers.counted("customer"))",
+            savedFiles, "\(origin) \(backup.customers.counted("customer"))",
             terms.clusterDetail(" of the group '\(backup.group)' in \(backup.partitions.counted("partition"))"),
             ".\n\n",
-            section("The restore will:", steps), section("Reading resumes:", plan.resumptions),
+            section("The restore will:", steps), section("Reading resumes:", hasOnlyBackup ? [] : plan.resumptions),
             section("Files:", files.plan), harm.isEmpty ? reassurance : harm,
             section("Before you run 'rfmd resume':", beforeResuming), access,
         ].joined()
+    }
+
+    /// These come first, so that the plan stays on the screen.
+    private var savedFiles: String {
+        guard let saved else { return "" }
+        let files = [(PortableConfiguration.fileName, saved.text)] + saved.portable.formats.sorted(by: <)
+        return files.map { section("The backup's \($0):", $1.split(separator: "\n").map(String.init)) }.joined()
     }
 
     private var origin: String {
@@ -62,7 +77,13 @@ struct RestorePlanText {
         ]
         // A log that replaces a lost one has another id, although it is in the same place.
         if !terms.describesCluster { steps = ["\(verb) the shop's data in \(client.address)."] }
+        if let changes = saved?.portable.changes {
+            let exceptions =
+                changes.isEmpty ? "" : " To keep it in this folder, \(changes.joined(separator: ", and "))."
+            steps.append("Write the configuration above to \(configuration.settings.file).\(exceptions)")
+        }
         steps += plan.createdInputs.map { "Create the input '\($0)'." } + source.steps
+        steps += [files.survey.summary].compactMap(\.self)
         if case let profiles = configuration.outputs.profiles, plan.recreatedTopics.contains(profiles) {
             steps.append("Recreate '\(profiles)', whose consumers must then restart and reload it.")
         }
@@ -77,7 +98,9 @@ struct RestorePlanText {
                     ? "Take back NO import, because none has followed this backup."
                     : "TAKE BACK all imports from \(since) on. \(ImportUndo.whatStays)")
         }
-        if plan.pausesActions {
+        if plan.holdsEverything {
+            steps.append("HOLD all messages but alerts, erasures and withdrawals until 'rfmd resume'.")
+        } else if plan.pausesActions {
             steps.append(
                 "PAUSE actions and marketing destinations until 'rfmd resume', because opt-outs or erasures may be missing."
             )
@@ -85,7 +108,15 @@ struct RestorePlanText {
         return steps
     }
 
-    private var losses: [String] { plan.losses + (backup.isFromSnapshotsAlone ? plan.notes : []) + files.leftOut }
+    private var losses: [String] {
+        let named = plan.losses + (backup.isFromSnapshotsAlone ? plan.notes : []) + files.leftOut
+        guard hasOnlyBackup else { return named }
+        let orders = configuration.settings.pulls.isEmpty ? "orders" : "orders that rfmd cannot fetch again"
+        return named + [
+            "Since the backup: opt-outs, erasures, merges, \(orders), and all changes in the cockpit.",
+            "All dead letters, and any warning about missed webhooks.",
+        ]
+    }
 
     /// The backup's attributes, dimensions and actions whose values the first start would delete.
     private var undeclaredFields: [String] {
@@ -95,6 +126,7 @@ struct RestorePlanText {
     }
 
     private var doubts: [String] {
+        if hasOnlyBackup { return plan.notes }
         var doubts = plan.doubts + (backup.isFromSnapshotsAlone ? [] : plan.notes)
         if plan.unreadable.isEmpty { return doubts }
         doubts += entriesInLostTopics + neverBackedUp
@@ -141,6 +173,10 @@ struct RestorePlanText {
     }
 
     private var repeats: [String] {
+        if hasOnlyBackup {
+            let hasQueues = !files.survey.repeats.isEmpty
+            return hasQueues ? ["Tier changes and other events since the backup, but no message of a campaign."] : []
+        }
         var repeats = files.survey.repeats
         let usesInboxes = configuration.settings.destinations.contains { $0.contact != nil && !$0.kind.isChat }
         if usesInboxes && !repeats.isEmpty {
@@ -150,7 +186,7 @@ struct RestorePlanText {
         }
         if plan.unreadable.isEmpty { return repeats }
         repeats.append("Changes since the backup: your other systems may get them again under new ids.")
-        if plan.lacksPlaybookEntries {
+        if plan.lacksPlaybookEntries && !plan.holdsEverything {
             let exception =
                 files.survey.survivingCampaigns == nil
                 ? ""
@@ -163,7 +199,8 @@ struct RestorePlanText {
     }
 
     private var beforeResuming: [String] {
-        guard plan.pausesActions else { return [] }
+        // After a hold, `rfmd resume` says this itself, and drops the waits.
+        guard plan.pausesActions && !plan.holdsEverything else { return [] }
         let outlook = PlaybookOutlook(configuration, restore.published)
         let editAdvice = plan.cannotRead("versions") ? outlook.adviceOnLostEdits : []
         let entryAdvice = plan.lacksPlaybookEntries ? outlook.adviceOnLostEntries : []
@@ -190,6 +227,8 @@ struct RestorePlanText {
             } else {
                 "These stay OFF until you confirm them, because they may have been revoked or changed since the backup:"
             }
-        return section(title, files.doubtfulAccess.map(\.description))
+        return section(
+            title, files.doubtfulAccess.isEmpty ? [] : [files.doubtfulAccess.map(\.description).joined(separator: ", ")]
+        )
     }
 }

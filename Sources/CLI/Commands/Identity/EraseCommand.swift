@@ -46,9 +46,7 @@ struct EraseCommand {
     private func erase() throws {
         guard let policy = configuration.erasure else { throw invocation.missingFeature("erasure: { within: 30d }") }
         // With a wrong clock, the cutoff would drop the person's new orders until that date.
-        if TrustedClock(known: KnownTime(configuration.settings)).isHeld {
-            throw TextFailure(text: "nobody was erased, because the clock has leapt ahead: \(KnownTime.remedy)")
-        }
+        try configuration.settings.requireTrustedClock("nobody was erased")
         let topics = try LiveTopics(configuration, .terminal, forIdentity: true)
         defer { topics.close() }
         let (aliases, alreadyErased) = (try topics.aliases(), try topics.erased())

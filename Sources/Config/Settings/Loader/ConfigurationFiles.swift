@@ -11,6 +11,9 @@ package struct ConfigurationFiles: Sendable, Equatable {
     package internal(set) var location: String?
     /// The keys are the paths as the loader spells them.
     package internal(set) var texts: [String: [UInt8]] = [:]
+    /// Where the configuration names a secret, and where it names each format file. `encoded` leaves both out.
+    var secrets: Set<FileLocation> = []
+    var formats: [FileLocation: String] = [:]
 
     /// The loader takes these in place of the files on the disk.
     static let inherited = Mutex(ConfigurationFiles())

@@ -22,6 +22,7 @@ package struct DeferredSecret: Sendable {
 
     init?(_ node: YAMLNode, key: String, _ problems: Problems) {
         (location, origin, self.key) = (node.location, node.origin, key)
+        problems.loaded.secrets.insert(node.location)
         var found: [(source: Source, node: YAMLNode)] = [(.string, node)]
         if case .mapping = node.content {
             var section = Section(node.withoutStraySecrets(path: key, problems), path: key, problems: problems)

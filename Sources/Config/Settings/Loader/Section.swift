@@ -7,8 +7,8 @@ package final class Problems {
     let file: String
     private var files: [(name: String, source: SourceText)]
     package private(set) var list: [SettingsProblem] = []
-    /// The format files that the loader has read so far.
-    var formatFiles = ConfigurationFiles()
+    /// The format files that the loader has read so far, and the secrets that it has met.
+    var loaded = ConfigurationFiles()
 
     init(file: String, source: SourceText) {
         self.file = file

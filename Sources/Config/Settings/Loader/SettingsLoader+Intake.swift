@@ -191,7 +191,7 @@ extension SettingsLoader {
         let path = name.hasPrefix("/") ? name : folder + name
         do throws(TextFailure) {
             let text = try contents(of: path, for: section.origin)
-            problems.formatFiles.texts[path] = text
+            (problems.loaded.texts[path], problems.loaded.formats[format.location]) = (text, path)
             return readFormat(text, path, problems, schema)
         } catch {
             problems.add(at: format, error.text)

@@ -34,7 +34,7 @@ package enum SettingsLoader {
     ) throws(SettingsProblems) -> Settings {
         try loadMapping(text: file, file: name, origin: origin) { root in
             var settings = read(&root, secrets, origin: origin, needsKafka: needsKafka)
-            settings.files = root.problems.formatFiles
+            settings.files = root.problems.loaded
             settings.files.texts[name] = file
             (settings.files.path, settings.files.location) = (name, ConfigurationFiles.location(of: name))
             check(settings, root.problems)
@@ -181,6 +181,7 @@ package enum SettingsLoader {
         _ node: YAMLNode, _ parent: Section, _ name: String, _ secrets: SecretReading,
         _ unreadCredentials: inout [Located<String>]
     ) -> String? {
+        parent.problems.loaded.secrets.insert(node.location)
         guard case .mapping = node.content else { return parent.text(of: node, key: parent.fullKey(name))?.value }
         var section = Section(node, path: parent.fullKey(name), problems: parent.problems)
         let file = section.nonEmpty("file")

@@ -1,7 +1,7 @@
 // Configuration problems and the file locations that they point to.
 
 /// A location in a file. Lines and columns start at 1.
-package struct FileLocation: Equatable, Sendable {
+package struct FileLocation: Hashable, Sendable {
     package var line: Int
     package var column: Int
     /// The index of the file. The configuration file is 0, and the files that it refers to are numbered in the order

@@ -65,7 +65,7 @@ extension YAMLNode {
         }
     }
 
-    private var raw: String { if case .scalar(let text, _) = content { text } else { "" } }
+    var raw: String { if case .scalar(let text, _) = content { text } else { "" } }
     private var unexpanded: String { origin == .verbatim ? raw : raw.replacing("$$", with: "$") }
     private var expanded: String { (try? Environment.expand(raw, from: origin)) ?? raw }
     private var name: String { entries.first { $0.key == "name" }?.value.expanded ?? "" }
@@ -137,11 +137,11 @@ extension YAMLNode {
     }
 
     /// Returns a string literal that JSON and YAML read alike.
-    private static func quoted(_ text: String) -> String {
+    static func quoted(_ text: String) -> String {
         "\"\(text.unicodeScalars.map { $0 == "\"" || $0 == "\\" ? "\\\($0)" : escaped($0) }.joined())\""
     }
 
-    private static func escaped(_ scalar: Unicode.Scalar) -> String {
+    static func escaped(_ scalar: Unicode.Scalar) -> String {
         switch scalar.value {
         case ..<0x20, 0x7F...0xA0, 0x2028...0x202E, 0x2066...0x2069, 0xFEFF, 0xFFFE, 0xFFFF:
             "\\u" + String(0x10000 + scalar.value, radix: 16).dropFirst()

@@ -35,7 +35,7 @@ package struct VersionsRecord: Equatable, Sendable {
         case outdated
     }
 
-    package enum PauseCounter: String, Sendable { case paused, resumed, restored }
+    package enum PauseCounter: String, Sendable { case paused, resumed, restored, held, dropping }
 
     package let key: Key
     /// Nil for a tombstone, which rfmd reads but never writes. A value is decoded only on demand, because most readers

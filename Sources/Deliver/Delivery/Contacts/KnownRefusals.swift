@@ -39,6 +39,11 @@ package final class KnownRefusals: Sendable {
         set { access.withLock { $0.isRequired = newValue } }
     }
 
+    package var hold: HoldState {
+        if access.withLock({ $0.readAt }) == nil { return .unknown }
+        return pause.withLock { $0.holdsEverything } ? .held(.restore) : .free
+    }
+
     /// Decides by the event's consents, and by what its customer has refused since.
     func allows(_ event: OutputEvent, to destination: Destination) -> Bool {
         var consents = event.consents
@@ -63,10 +68,11 @@ package final class KnownRefusals: Sendable {
         guard let readAt = access.withLock({ $0.isDenied && $0.isRequired ? nil : $0.readAt }),
             now - readAt <= Self.maxAge || destination.watchedConsents.isEmpty
         else { return wait }
-        if pause.withLock({ $0.holdsMarketing }) {
+        // A `Hold` has already kept back what it must.
+        if pause.withLock({ $0.holdsMarketing && !$0.holdsEverything }) {
             return .later(
                 due: now + min(max((now - claim.queuedAt) / 4, 1_000), 30_000), attempts: claim.attempts,
-                reason: "it waits for 'rfmd resume' after a restore")
+                reason: Hold.restoreReason)
         }
         guard needsConsent, !refused(by: claim.customer, destination).isEmpty,
             let event = item.message.event(Document()),

@@ -24,6 +24,8 @@ package final class ProfileTable {
     private var storedRecords = ""
     /// While this is true, no row becomes contactable. Set it before reading the progress.
     var withholdsConsent = false
+    /// Whether a restore holds everything but erasures. A full load follows when that ends.
+    var onlyDeletes = false
     /// True if the full load has kept rows that were not in the topic.
     private(set) var hasUnseenRows = false
 
@@ -269,6 +271,10 @@ package final class ProfileTable {
     }
 
     private func merge(isFullLoad: Bool, isFilled: Bool) throws(Pause) {
+        if onlyDeletes {
+            try connection.run(deletion)
+            return
+        }
         if withholdsConsent {
             let stored = "SELECT contactable FROM \(table) t WHERE t.customer_id = s.customer_id"
             try connection.run("UPDATE \(staged) s SET contactable = false WHERE (\(stored)) IS NOT TRUE")

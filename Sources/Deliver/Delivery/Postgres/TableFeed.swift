@@ -58,7 +58,7 @@ final class TableFeed {
         source = try TableFeed.source(ranges, of: owner.topic)
         tombstoneRetention = try owner.tombstoneRetention()
         markers = try owner.markers()
-        table.withholdsConsent = markers.pause.holdsMarketing
+        (table.withholdsConsent, table.onlyDeletes) = (markers.pause.holdsMarketing, markers.pause.holdsEverything)
         let progress = discontinuity == nil ? try table.progress(in: source) : nil
         isLoading = progress == nil
         completeAt = progress?.completeAt ?? TableFeed.now

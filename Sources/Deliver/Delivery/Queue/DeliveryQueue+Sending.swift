@@ -130,13 +130,15 @@ extension DeliveryQueue {
     /// Calls `body` with the oldest `limit` waiting messages of all customers, in order, and returns their claims.
     /// Actions are skipped, and messages for which `body` returns false are left out of the result. The caller must
     /// ensure that no message is in the `sending` state.
-    func forEachWaiting(in numbers: ClosedRange<Int64>, limit: Int, _ body: ([UInt8]) -> Bool) throws(DatabaseFailure)
-        -> [Claim]
+    func forEachWaiting(
+        in numbers: ClosedRange<Int64>, limit: Int, despite hold: Hold? = nil, _ body: ([UInt8]) -> Bool
+    )
+        throws(DatabaseFailure) -> [Claim]
     {
         var claims: [Claim] = []
         try run(
-            "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT ?",
-            .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound),
+            "SELECT number, customer_hash, attempts, body FROM messages INDEXED BY open WHERE state < 3 AND \(Self.isEvent(despite: hold)) AND number BETWEEN ? AND ? ORDER BY number LIMIT ?",
+            .number(numbers.lowerBound), .number(numbers.upperBound),
             .number(Int64(limit))
         ) { row in
             guard body(row.bytes(3)) else { return }
@@ -155,10 +157,27 @@ extension DeliveryQueue {
     }
 
     /// Returns when the oldest open message was queued, in ms, ignoring actions.
-    func oldestEventQueuedAt(in numbers: ClosedRange<Int64>) throws(DatabaseFailure) -> Int64? {
+    func oldestEventQueuedAt(in numbers: ClosedRange<Int64>, despite hold: Hold? = nil) throws(DatabaseFailure)
+        -> Int64?
+    {
         try number(
-            "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND type != ? AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
-            .text(EventType.actionDue.rawValue), .number(numbers.lowerBound), .number(numbers.upperBound))
+            "SELECT queued_at FROM messages INDEXED BY open WHERE state < 3 AND \(Self.isEvent(despite: hold)) AND number BETWEEN ? AND ? ORDER BY number LIMIT 1",
+            .number(numbers.lowerBound), .number(numbers.upperBound))
+    }
+
+    /// Returns the SQL condition for a message that is no action, and that the hold lets through.
+    private static func isEvent(despite hold: Hold?) -> String {
+        guard let hold else { return "type != '\(EventType.actionDue.rawValue)'" }
+        return "type IN (\(hold.exemptTypes.map { "'\($0.rawValue)'" }.joined(separator: ", ")))"
+    }
+
+    func isOpen(_ message: Int64) throws(DatabaseFailure) -> Bool {
+        try number("SELECT 1 FROM messages WHERE number = ? AND state < 3", .number(message)) != nil
+    }
+
+    package func countOpenActions() throws(DatabaseFailure) -> Int64 {
+        let sql = "SELECT count(*) FROM messages INDEXED BY open WHERE state < 3 AND type = ?"
+        return try number(sql, .text(EventType.actionDue.rawValue)) ?? 0
     }
 
     /// Whether a chat's oldest message has waited long enough for related ones, and the interval since its `last`

@@ -21,18 +21,23 @@ final class Sender {
         request: WebPool.Request, claims: [Claim], isRepeatable: Bool, contacts: [Secret], withdrawable: [Message]
     )
 
-    private let destination: Destination
+    let destination: Destination
     /// Exactly one of these is set.
     private let eventKind: (any EventKind.Type)?
-    private let chatKind: (any ChatKind.Type)?
-    private let traits: KindTraits
-    private let queue: DeliveryQueue
-    private let transport: any Transport
-    private let now: () -> Int64
-    private let report: (DeliveryEvent) -> Void
+    let chatKind: (any ChatKind.Type)?
+    let traits: KindTraits
+    let queue: DeliveryQueue
+    let transport: any Transport
+    let now: () -> Int64
+    let report: (DeliveryEvent) -> Void
     /// Returns the time up to which the actions topic has been read.
     private let actionsReadAt: () -> Int64?
-    private var pace: Pace
+    private let readHold: () -> HoldState
+    private var hold = HoldState.unknown
+    /// When this sender saw a restore's hold end.
+    private var holdEndedAt: Int64?
+    var pace: Pace
+    var failing = FailingMessages()
     /// Looks up customers' contact details. It is nil unless the destination uses a contact attribute.
     private var resolver: ContactResolver?
     private let refusals: KnownRefusals?
@@ -48,28 +53,28 @@ final class Sender {
     private var lookedUpAt: Int64 = 0
 
     /// The messages that have been taken from the queue but not sent yet.
-    private var buffer: ArraySlice<(claim: Claim, message: Message)> = []
-    private var flights: [Int: Flight] = [:]
+    var buffer: ArraySlice<(claim: Claim, message: Message)> = []
+    var flights: [Int: Flight] = [:]
     /// The outcomes that have not been stored yet. Storing them in batches is much faster, and a crash merely causes
     /// those messages to be sent again.
-    private var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
+    var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
     /// The messages in `buffer`, `flights` or `outcomes`, as a map from message number to customer hash.
     private var held: [Int64: Int64] = [:]
-    private var lastTag = 0
-    private var rejections: Rejections
+    var lastTag = 0
+    var rejections: Rejections
     /// The size of the next batch. It is halved to isolate the message that causes a batch to be refused.
-    private var batchLimit: Int
+    var batchLimit: Int
     /// Whether some due actions did not fit in the latest action digest.
-    private var hasMoreActions = false
-    private var (storedAt, checkedAt, resumedAt): (Int64, Int64, Int64?)
+    var hasMoreActions = false
+    var (storedAt, checkedAt, resumedAt): (Int64, Int64, Int64?)
 
     private static let bufferSize = 256
     /// The maximum time before an outcome is stored, in ms.
-    private static let storeInterval: Int64 = 50
+    static let storeInterval: Int64 = 50
     /// The maximum time between polls of the queue, in ms.
     private static let idleInterval: Int64 = 250
     /// The maximum number of events in one digest.
-    private static let digestSize: Int = 200_000
+    static let digestSize: Int = 200_000
     /// How long a looked-up contact stays valid, in ms. If a message waits longer, its contact is looked up again.
     private static let contactLifetime: Int64 = 30_000
     /// An action is removed this many ms before it expires, so that it does not expire while its batch is being built.
@@ -78,11 +83,12 @@ final class Sender {
     init(
         _ destination: Destination, _ queue: DeliveryQueue, _ transport: any Transport, lookup: ContactLookup? = nil,
         erasures: (() -> KnownErasures)? = nil, refusals: KnownRefusals? = nil, inboxes: InboxGuard? = nil,
+        hold: @escaping () -> HoldState = { .free },
         now: @escaping () -> Int64, actionsReadAt: @escaping () -> Int64?, report: @escaping (DeliveryEvent) -> Void
     ) throws(DatabaseFailure) {
         (self.destination, self.queue, self.transport) = (destination, queue, transport)
         (self.now, self.report, self.actionsReadAt, self.refusals) = (now, report, actionsReadAt, refusals)
-        (erasure, self.inboxes) = (erasures.map { ErasureGuard($0) }, inboxes)
+        (erasure, self.inboxes, readHold) = (erasures.map { ErasureGuard($0) }, inboxes, hold)
         restoredAt = try erasures == nil ? nil : queue.restoreTimeOfWaitingEvents()
         resolver = lookup.map { ContactResolver($0, for: destination, report: report) }
         let kind = destination.kind.implementation
@@ -101,16 +107,19 @@ final class Sender {
         }
     }
 
-    var pause: Pause? { pace.pause ?? rejections.problem.map(Pause.misconfigured) }
+    var pause: Pause? {
+        pace.pause ?? rejections.problem.map(Pause.misconfigured) ?? failing.problem.map(Pause.failing)
+    }
     private var requestCount: Int { flights.count + (rejections.sampleTag == nil ? 0 : 1) }
     var lookupProblem: String? { resolver?.problem }
     /// Why the latest request failed, if it will be retried.
-    private(set) var retryReason: String?
+    var retryReason: String?
 
     /// Starts the requests that are due, and waits a short while for responses.
     func step() throws(DatabaseFailure) {
         if now() - checkedAt >= 1_000 { try checkQueue() }
         try applyErasures()
+        try updateHold()
         var wait = pace.wait(inFlight: requestCount, now: now())
         while wait == 0 {
             guard try startRequest() else {
@@ -134,6 +143,9 @@ final class Sender {
         inboxes?.refresh()
         try removeStaleActions()
         if flights.isEmpty { try queue.shrink() }
+        let before = pause?.name
+        try failing.check(queue, now: now())
+        reportPause(ifOtherThan: before)
         // End the pause if the queue is empty, because there is nothing to probe with and nothing is being held up.
         if case .failing? = pace.pause, flights.isEmpty, try queue.oldestQueuedAt(now: now()) == nil {
             pace.resume()
@@ -146,7 +158,11 @@ final class Sender {
         pace.resume()
     }
 
-    private func store() throws(DatabaseFailure) {
+    func reportPause(ifOtherThan name: String?) {
+        if pause?.name != name { report(pause.map { .paused($0) } ?? .resumed) }
+    }
+
+    func store() throws(DatabaseFailure) {
         storedAt = now()
         guard !outcomes.isEmpty else { return }
         try queue.settle(outcomes)
@@ -154,7 +170,7 @@ final class Sender {
         outcomes.removeAll(keepingCapacity: true)
     }
 
-    private func emptyBuffer() {
+    func emptyBuffer() {
         for item in buffer { held[item.claim.number] = nil }
         buffer = []
     }
@@ -164,6 +180,39 @@ final class Sender {
         for (claim, _) in resolution.outcomes { held[claim.number] = claim.customerHash }
         outcomes += resolution.outcomes
         return resolution.ready
+    }
+
+    // MARK: Holds
+
+    /// `rfmd resume` ends a hold once the repeated erasures and the withdrawals are committed. The hold lasts here until
+    /// those erasures have been read, and actions wait for the withdrawals in `sendable`.
+    private func updateHold() throws(DatabaseFailure) {
+        let next = readHold()
+        guard hold == .held(.restore), next == .free else {
+            hold = next
+            return
+        }
+        let endedAt = holdEndedAt ?? now()
+        holdEndedAt = endedAt
+        if let erasure, erasure.known.readAt ?? .min < endedAt { return }
+        hold = .free
+        try store()
+        try queue.makeAllDue()
+    }
+
+    private var activeHold: Hold? { if case .held(let hold) = hold { hold } else { nil } }
+
+    private func withoutHeld(_ messages: [DeliveryQueue.Claimed]) -> [DeliveryQueue.Claimed] {
+        guard let activeHold else { return messages }
+        var result = ContactResolver.Resolution()
+        for item in messages {
+            if let outcome = activeHold.outcome(of: item.claim, now: now()) {
+                result.outcomes.append((item.claim, outcome))
+            } else {
+                result.ready.append(item)
+            }
+        }
+        return ready(after: result)
     }
 
     // MARK: Erasure
@@ -212,7 +261,8 @@ final class Sender {
     private func sendable(_ messages: [DeliveryQueue.Claimed]) throws(DatabaseFailure) -> [DeliveryQueue.Claimed] {
         let time = now()
         let hold = ActionHold(
-            now: time, endOfQuiet: destination.actions.endOfQuiet(at: time), readAt: actionsReadAt(),
+            now: time, endOfQuiet: destination.actions.endOfQuiet(at: time),
+            readAt: actionsReadAt().flatMap { $0 < holdEndedAt ?? .min ? nil : $0 },
             late: try queue.lateRecords())
         let eventDelay = traits.messagesCustomers ? hold.quietDelay : nil
         return messages.filter { claim, message in
@@ -231,7 +281,7 @@ final class Sender {
 
     /// Returns false if nothing is due.
     private func startRequest() throws(DatabaseFailure) -> Bool {
-        if isScrubDue || erasure?.known.isCurrent(at: now()) == false { return false }
+        if hold == .unknown || isScrubDue || erasure?.known.isCurrent(at: now()) == false { return false }
         if pace.pause == nil && rejections.beginSample(tag: lastTag + 1, now: now()) {
             start(destination.sampleRequest(now: now()))
             return true
@@ -239,7 +289,7 @@ final class Sender {
         var next: Prepared?
         if let eventKind { next = try nextBatch(eventKind) }
         if let chatKind { next = try nextDigest(chatKind) }
-        if let chatKind, next == nil { next = try nextActionDigest(chatKind) }
+        if let chatKind, next == nil, hold == .free { next = try nextActionDigest(chatKind) }
         guard let (request, waiting, isRepeatable, contacts, withdrawable) = next else { return false }
         guard try queue.beginRequest(with: waiting, withdrawable: withdrawable, now: now()) else {
             // The request's other messages are taken from the queue again.
@@ -273,7 +323,7 @@ final class Sender {
             try store()
             let limit = isProbe ? 1 : max(batchLimit, Sender.bufferSize) - buffer.count
             var more = try queue.ready(now: now(), limit: limit, except: held, prefersUntried: isProbe)
-            more = try withoutErased(try queue.addingSentContacts(to: more))
+            more = try withoutErased(try queue.addingSentContacts(to: withoutHeld(more)))
             if let resolution = resolver?.resolve(more, now: now()) {
                 if buffer.isEmpty { lookedUpAt = now() }
                 more = ready(after: resolution)
@@ -362,14 +412,14 @@ final class Sender {
         let (lastRejected, retryAt) = rejections.digest ?? (-1, .max)
         let isRetry = now() >= retryAt
         let numbers = isRetry ? 0...lastRejected : lastRejected + 1...Int64.max
-        guard let oldest = try queue.oldestEventQueuedAt(in: numbers),
+        guard let oldest = try queue.oldestEventQueuedAt(in: numbers, despite: activeHold),
             try queue.isDigestDue(to: destination, oldest: oldest, last: .lastDigestAt, now: now()) || isRetry
         else { return nil }
         try sweep()
         var digest = ChatDigest()
         if let refusals { digest.mayContact = { [destination] in refusals.allows($0, to: destination) } }
         let (document, erased) = (Document(), erasure?.known.list)
-        let claims = try queue.forEachWaiting(in: numbers, limit: Sender.digestSize) { body in
+        let claims = try queue.forEachWaiting(in: numbers, limit: Sender.digestSize, despite: activeHold) { body in
             guard let event = body.withUnsafeBytes({ OutputEvent($0, document) }) else { return true }
             // Skip a message about an erased customer. The sweep kept it, because only a newer list of erased customers
             // can show whether they have returned.
@@ -383,109 +433,5 @@ final class Sender {
         }
         if let resolver { digest.names = resolver.names(of: digest.listedCustomers) }
         return (chat.request(for: digest, to: destination, now: now()), claims, false, Array(digest.names.values), [])
-    }
-
-    // MARK: Responses
-
-    private func collect(waiting milliseconds: Int64) throws(DatabaseFailure) {
-        var isUrgent = false
-        for (tag, outcome) in transport.poll(milliseconds) {
-            let before = pause?.name
-            defer { if pause?.name != before { report(pause.map { .paused($0) } ?? .resumed) } }
-            if tag == rejections.sampleTag {
-                let verdict = destination.verdict(on: outcome, count: 1, now: now())
-                if case .done = verdict { try didAccept([], tag: tag) }
-                if case .slowDown = verdict { pace.record(verdict, customerHashes: [], wasProbe: false, now: now()) }
-                rejections.endSample()
-            }
-            guard let flight = flights.removeValue(forKey: tag) else { continue }
-            var verdict = destination.verdict(
-                on: outcome, count: flight.claims.count, contacts: flight.contacts, now: now())
-            if case .response(let response) = outcome {
-                if case .done = verdict { try didAccept(flight.claims, tag: tag) }
-                verdict = rejections.refusingIfOnlyThisMessageFails(verdict, flight, lastTag: lastTag, now: now())
-                if case .unknown = verdict, let delay = response.retryAfter {
-                    pace.hold(for: delay, now: now())
-                    try queue.set(.notBefore, to: Int64(pace.notBefore))
-                }
-            }
-            let turnedDown = flight.turnedDown(outcome, verdict)
-            try queue.forgetRequest(with: turnedDown)
-            try queue.releaseInboxes(of: turnedDown)
-            if turnedDown.isEmpty && verdict != .done() { try queue.keepInboxes(of: flight.claims) }
-            try handle(verdict, flight)
-            // Store the outcomes at once, because a crash would leave these messages in doubt although their outcome is
-            // known.
-            if flight.claims[0].state == .sending { isUrgent = true }
-        }
-        if isUrgent || now() - storedAt >= Sender.storeInterval { try store() }
-    }
-
-    private func didAccept(_ claims: [Claim], tag: Int) throws(DatabaseFailure) {
-        let due = rejections.accept(claims, tag: tag, now: now())
-        if due.isEmpty { return }
-        try store()
-        try queue.makeDue(due)
-    }
-
-    private func handle(_ verdict: Verdict, _ flight: Flight) throws(DatabaseFailure) {
-        let (claims, isChat) = (flight.claims, chatKind != nil)
-        let lastDigest: DeliveryQueue.Fact = claims[0].isAction ? .lastActionDigestAt : .lastDigestAt
-        let customerHashes = flight.customerHashes(after: verdict, isChat: isChat)
-        pace.record(verdict, customerHashes: customerHashes, wasProbe: flight.isProbe, now: now())
-        report(.response(verdict))
-        retryReason = nil
-        func settleAll(_ outcome: (Claim) -> DeliveryOutcome) { outcomes += claims.map { ($0, outcome($0)) } }
-        func sendAgainSoon(_ reason: String) { settleAll { .later(due: 1, attempts: $0.attempts, reason: reason) } }
-        switch verdict {
-        case .done(let refused):
-            for (index, claim) in claims.enumerated() {
-                outcomes.append((claim, refused[index].map { .refused($0) } ?? .done))
-            }
-            if let reason = refused.values.first { report(.refused(count: refused.count, reason: reason)) }
-            batchLimit = min(2 * batchLimit, traits.batchSize)
-            // The next digest follows at once if the queue was full, because more events are then waiting in Kafka. The
-            // same applies if some actions did not fit in this digest.
-            let hasMore =
-                claims[0].isAction ? hasMoreActions : claims.count >= min(Sender.digestSize, destination.queueLimit)
-            if isChat && !hasMore { try queue.set(lastDigest, to: now()) }
-        case .rejected(let reason) where rejections.needsIsolating(claims):
-            batchLimit = max(1, claims.count / 2)
-            settleAll { .later(due: 1, attempts: max(1, $0.attempts), reason: reason) }
-            // Empty the buffer, so that the two halves are sent next and the refused message is found before the
-            // batches grow again.
-            emptyBuffer()
-        case .rejected(let reason):
-            retryReason = reason
-            let due = rejections.postpone(claims, reason: reason, now: now())
-            settleAll { .later(due: due, attempts: $0.attempts + 1, reason: reason) }
-        case .refused(let reason):
-            settleAll { _ in .refused(reason) }
-            report(.refused(count: claims.count, reason: reason))
-            if isChat { try queue.set(lastDigest, to: now()) }
-        case .unknown(let reason) where claims[0].state == .sending:
-            settleAll { _ in .inDoubt(reason) }
-            report(.inDoubt(count: claims.count, reason: reason))
-            if isChat { try queue.set(lastDigest, to: now()) }
-        case .unavailable(let reason), .unknown(let reason):
-            // A failed probe does not count as an attempt, so that its message is not delayed once the receiver
-            // recovers. A batch that fails repeatedly is halved, because one message may be the cause.
-            if claims.count > 1 && claims[0].attempts > 0 { batchLimit = claims.count / 2 }
-            retryReason = reason
-            let jitter = Double.random(in: 0...1)
-            settleAll { claim in
-                let attempts = flight.isProbe ? claim.attempts : claim.attempts + 1
-                let due = now() + Pace.delay(afterAttempt: attempts, jitter: jitter)
-                return .later(due: due, attempts: attempts, reason: reason)
-            }
-        case .slowDown:
-            try queue.set(.notBefore, to: Int64(pace.notBefore))
-            sendAgainSoon("the destination asked to slow down")
-        case .misconfigured(let reason):
-            sendAgainSoon(reason)
-        case .gone(let reason):
-            try queue.set(.goneAt, to: now())
-            sendAgainSoon(reason)
-        }
     }
 }

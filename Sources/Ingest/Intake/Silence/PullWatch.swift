@@ -29,6 +29,10 @@ struct PullWatch {
 
     func awaitsHistory(_ topic: String) -> Bool { marks[topic]?.polledAt == nil && !isAccepted(topic) }
 
+    func hasPolled(_ topic: String, since time: Int64) -> Bool {
+        marks[topic]?.polledAt ?? .min >= time || isAccepted(topic)
+    }
+
     /// Returns true if the pull awaits its history, or is overdue.
     func isStalled(_ topic: String, patience: Int64, at now: Int64) -> Bool {
         let mark = marks[topic] ?? PullMark()

@@ -220,6 +220,11 @@ package final class SourceWatch {
 
     package var isPullingHistory: Bool { options.pullPatience.keys.contains(where: pulls.awaitsHistory) }
 
+    /// Returns the topics of the pulls that have completed no poll since `time`, unless an operator has accepted that.
+    package func pulls(withoutPollSince time: Int64) -> [String] {
+        options.pullPatience.keys.filter { !pulls.hasPolled($0, since: time) }.sorted()
+    }
+
     /// Returns the pulls that lack their history or are overdue, with the records by which an operator accepts that.
     package func stalledPulls(at now: Int64) -> [(topic: String, acceptance: Record)] {
         let stalled = options.pullPatience.filter { pulls.isStalled($0.key, patience: $0.value, at: now) }

@@ -14,6 +14,7 @@ package struct HealthProblem: Equatable, Sendable {
         case diskNearlyFull = "disk_nearly_full"
         case lagHigh = "lag_high"
         case memoryNearlyFull = "memory_nearly_full"
+        case secretMissing = "secret_missing"
         case pullFailed = "pull_failed"
         case ordersNotCounted = "orders_not_counted"
         case statusUnknown = "status_unknown"

@@ -201,13 +201,14 @@ package final class Restore {
         // Commit the pause with the marker. After a kill, the next run would find the lost topics recreated, and would
         // no longer see a reason to pause.
         var pause = lasting.published.pause
-        let begun = pause.beginAfterRestore()
-        if plan.pausesActions { try writer.add((begun.key, begun.value), to: topics.versions) }
+        var begun = plan.pausesActions ? [pause.beginAfterRestore()] : []
+        if plan.holdsEverything { begun.append(pause.hold) }
+        for (key, value) in begun { try writer.add((key, value), to: topics.versions) }
         try writer.commit()
         // A daemon may have started since the first check, before the marker was set. This call fails if one runs.
         try ports.deleteConsumerGroups()
-        if plan.pausesActions {
-            lasting.add(CopiedRecord(key: begun.key, value: begun.value), of: .versions, writer: options.group)
+        for (key, value) in begun {
+            lasting.add(CopiedRecord(key: key, value: value), of: .versions, writer: options.group)
         }
         if canMark { try recreateTopics(ports) }
         addRecordedEntriesToLedger()

@@ -51,6 +51,7 @@ package struct RestorePlan {
     /// The time after which the backup may lack a decision. With the event clock, decisions are dated by their events.
     package var gapStart: Int64 { min(backup.time, backup.shards.compactMap(\.record.clock).max() ?? .min) }
     package var pausesActions: Bool { options.contactsCustomers && !(losses + doubts + unreadable).isEmpty }
+    package var holdsEverything: Bool { pausesActions && options.holdsEverything }
     private(set) var partitioning: Partitioning
     private(set) var movesCustomers = false
     private var resizesProfiles = false

@@ -36,6 +36,8 @@ package struct RestoreOptions {
     package var isRecount = false
     /// Whether the imports since the backup are taken back.
     package var undoesImports = false
+    /// Whether a pause also holds all other messages but alerts, erasures and withdrawals.
+    package var holdsEverything = false
 
     package init(group: String, topics: OutputTopics, version: Version, sources: [String]) {
         (self.group, self.topics, self.version, self.sources) = (group, topics, version, sources)

@@ -204,10 +204,18 @@ final class ConfigurationChange {
         !isGiven(secret) && usesOwnFile(secret) && access(file(of: secret), F_OK) != 0
     }
 
+    /// Whether the key names a file beside the configuration that is missing, as after a restore.
+    private func isLost(_ secret: Secret) -> Bool {
+        guard settings.hasMovableFolder, editor.count(at: secret.path) == 1,
+            let name = editor.scalar(at: secret.path + ["0", "file"]), !name.contains(/[\/$]/)
+        else { return false }
+        return access(location.folder + name, F_OK) != 0 && errno == ENOENT
+    }
+
     /// Makes the key name the secret's file, unless it has a value and the user has given no new one.
     func refer(to secret: Secret) throws {
         let (count, file) = (editor.count(at: secret.path), YAMLText.word(reference(to: secret)))
-        if count > 0 && !isGiven(secret) || count == 1 && usesOwnFile(secret) { return }
+        if count > 0 && !isGiven(secret) && !isLost(secret) || count == 1 && usesOwnFile(secret) { return }
         if count == 0 && original.contains(reference(to: secret).utf8) {
             throw Addition.Refusal(text: "another entry keeps its secret in \(file): choose another --name")
         }

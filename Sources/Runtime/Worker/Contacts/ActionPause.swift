@@ -9,12 +9,23 @@ package struct ActionPause: Equatable, Sendable {
     private var restored: UInt64 = 0
     private var paused: UInt64 = 0
     private var resumed: UInt64 = 0
+    private var held: UInt64 = 0
+    private var dropping: UInt64 = 0
 
     package init(group: String) { self.group = group }
 
     package var isPaused: Bool { paused > resumed }
     /// Whether a restore began the pause, which then also holds the sender's marketing events and queued actions.
     package var holdsMarketing: Bool { restored > resumed }
+    /// Whether that restore holds every message but alerts, erasures and withdrawals.
+    package var holdsEverything: Bool { held > resumed }
+    /// Whether `rfmd resume` has begun to end such a hold. The shards then run without their playbooks, which ends all
+    /// waits and withdraws all open actions.
+    package var dropsWaits: Bool { dropping > resumed }
+
+    /// The records that make `holdsEverything` and `dropsWaits` true.
+    package var hold: VersionsRecord.Encoded { record(.held) }
+    package var drop: VersionsRecord.Encoded { record(.dropping) }
 
     /// The record that ends the pause.
     package var confirmation: VersionsRecord.Encoded { record(.resumed) }
@@ -41,6 +52,8 @@ package struct ActionPause: Equatable, Sendable {
         switch counter {
         case .paused: paused = max(paused, number)
         case .restored: (paused, restored) = (max(paused, number), max(restored, number))
+        case .held: held = max(held, number)
+        case .dropping: dropping = max(dropping, number)
         // The cap leaves a number for the next pause, whatever another program has written.
         case .resumed: resumed = max(resumed, min(number, .max - 1))
         }
@@ -49,7 +62,8 @@ package struct ActionPause: Equatable, Sendable {
     /// Adds what another reader of the topic has seen.
     mutating func add(_ other: ActionPause) {
         (paused, resumed) = (max(paused, other.paused), max(resumed, other.resumed))
-        restored = max(restored, other.restored)
+        (restored, held) = (max(restored, other.restored), max(held, other.held))
+        dropping = max(dropping, other.dropping)
     }
 }
 

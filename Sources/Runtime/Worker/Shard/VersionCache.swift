@@ -48,8 +48,9 @@ final class VersionCache {
     func setConfigured(_ version: Version, editing: EditableRules? = nil) throws(RulesetProblem) {
         let given = try add(version, bytes: version.encoded)
         let edited = published.flatMap { editing?.inForce($0).version(with: $0.fits) }
-        let fitted =
+        var fitted =
             edited ?? published?.fits.inForce(for: (version, given.rules)).map { version.with($0.fit) } ?? version
+        if published?.pause.dropsWaits == true { fitted.playbooks = [] }
         self.editing = editing
         configuredVersion = (given, try add(fitted, bytes: fitted.encoded))
     }
@@ -61,7 +62,8 @@ final class VersionCache {
         }
         if pause == nil { pause = current.pause } else { pause?.add(current.pause) }
         let previous = exchange(&published, with: current)
-        if previous?.fits == current.fits && previous?.edits == current.edits { return }
+        let keepsPlaybooks = previous?.pause.dropsWaits == current.pause.dropsWaits
+        if previous?.fits == current.fits && previous?.edits == current.edits && keepsPlaybooks { return }
         do throws(RulesetProblem) { try setConfigured(given.version, editing: editing) } catch {
             preconditionFailure("rules that compile without a fit do not compile with one: \(error)")
         }

@@ -105,7 +105,10 @@ extension DaemonMetrics {
             problems.append(HealthProblem(.importAwaited, text, remedy: remedy))
         }
         if areActionsPaused == true {
-            problems.append(HealthProblem(.actionsPaused, "actions are paused", remedy: ActionPause.remedy))
+            let text =
+                holdsEverything
+                ? "actions are paused, and all other messages but alerts are held" : "actions are paused"
+            problems.append(HealthProblem(.actionsPaused, text, remedy: ActionPause.remedy))
         }
         if settings.lastReloadFailed {
             let text = "the last reload was rejected and the previous configuration is still active"

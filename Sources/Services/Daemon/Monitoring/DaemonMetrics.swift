@@ -48,6 +48,7 @@ struct DaemonMetrics {
     var fits: FitStatus?
     /// Nil if there are no playbooks.
     var areActionsPaused: Bool?
+    var holdsEverything = false
     var edits: EditStatus?
     /// Nil on Kafka.
     var log: Sweeper.Status?

@@ -83,6 +83,7 @@ package final class HealthEndpoints: Sendable {
             backups: settings.backups?.status(makesBackups: makesBackups),
             otherProblems: diskProblems + otherServices().problems)
         metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
+        metrics.holdsEverything = service?.fits.current?.pause.holdsEverything == true
         metrics.otherProblems += service?.clock.problems ?? []
         metrics.otherProblems += service?.pollers.problems ?? []
         metrics.otherProblems += service?.copying.problems(trimDenial: service?.trimmer.denial) ?? []

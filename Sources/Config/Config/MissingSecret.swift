@@ -1,0 +1,38 @@
+// Says why a source or a destination waits, and how to enter its secret. A restored shop starts without its secrets.
+import Delivery
+import Settings
+import TextIO
+
+package struct MissingSecret: Equatable, Sendable {
+    package let text: String
+    package let remedy: String
+
+    /// Removes the secrets that cannot be read from `problems`. Returns nil if there are none.
+    init?(of subject: String, taking problems: inout [Configuration.DestinationProblem], command: [String]?) {
+        let reasons = problems.filter(\.isUnavailable).map(\.problem.message)
+        if reasons.isEmpty { return nil }
+        problems.removeAll(where: \.isUnavailable)
+        text = "\(subject) waits for a secret: \(reasons.joined(separator: "; "))"
+        remedy = Self.remedy(command: command)
+    }
+
+    init?(of destination: DestinationSettings, taking problems: inout [Configuration.DestinationProblem]) {
+        let (name, kind) = (destination.name.value, destination.kind.name)
+        self.init(
+            of: "the destination '\(name)'", taking: &problems,
+            command: ["destination", kind] + (name == kind ? [] : ["--name", name]))
+    }
+
+    /// `command` is what follows `rfmd add`.
+    static func remedy(command: [String]?) -> String {
+        "put the secret into its file, which only rfmd's user may read, and run 'rfmd reload'"
+            + (command.map { ", or enter it with: \(ShellText.line(["rfmd", "add"] + $0))" } ?? "")
+    }
+}
+
+extension Configuration {
+    /// The secrets of the destinations and the routes that this process cannot read.
+    package var unreadableSecrets: [SettingsProblem] {
+        (receiveProblems() + destinationProblems()).filter(\.isUnavailable).map(\.problem)
+    }
+}
