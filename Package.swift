@@ -224,6 +224,7 @@ let package = Package(
             [
                 "Model", "Codec", "Threads", "TextIO", "Processes", "Telemetry", "HTTPServer", "HTTPClient", "Intake",
                 "Worker", "KafkaTransport", "Feed", "Delivery", "Reporting", "Cockpit", "Settings", "Config", "Folders",
+                "Webhooks",
             ]),
         library(
             "Services/Receiver",

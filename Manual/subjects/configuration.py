@@ -20,7 +20,7 @@ SECTIONS = {
     "cockpit": "cockpit",
     "outputs": "outputs emit_from",
     "destinations": "deliver destinations",
-    "operation": "http log snapshots backup limits workers partitions",
+    "operation": "http heartbeat log snapshots backup limits workers partitions",
     "kafka": "kafka instance schema_registry",
 }
 # The page only names the keys within these, because it explains them elsewhere or links to the mapping language.

@@ -17,17 +17,18 @@ function fileBadge() {
 
 /**
  * @param {?Object} answer The response that is on the screen.
- * @param {{isKnown: boolean, isLost: boolean, refresh: ?(() => void)}} state Whether the session is known, and whether
- *   the server has stopped responding. `refresh` shows a newer list that has been held back.
+ * @param {{isKnown: boolean, isLost: boolean, needsAttention: boolean, refresh: ?(() => void)}} state Whether the session
+ *   is known, whether the server has stopped responding, and whether the shop has a problem.
+ *   `refresh` shows a newer list that has been held back.
  */
-export function showFreshness(answer, { isKnown, isLost, refresh }) {
+export function showFreshness(answer, { isKnown, isLost, needsAttention, refresh }) {
   const { as_of: time, shards } = answer ?? {},
     isBehind = !isFiles() && shards?.stale.length > 0,
     isSimulating = isDemo() && Date.now() - Date.parse(time) > DAY,
     isOld = isLost || isBehind,
     incomplete = answer?.incomplete_customers || answer?.filter?.incomplete_customers,
     when = time && (isPresent(time) ? clock(time) : `${day(time)} ${clock(time)}`),
-    hasProblem = answer?.problems?.some(each => each.remedy),
+    hasProblem = needsAttention || answer?.problems?.some(each => each.remedy),
     current = isDemo() ? 'fresh.demo' : hasProblem ? 'fresh.problem' : 'fresh.live',
     state = isLost ? 'fresh.off' : isBehind ? 'fresh.stale' : current;
   const pulse = () =>

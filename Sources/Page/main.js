@@ -43,6 +43,7 @@ const FILTERED = [overview, followUp, tiers, customers, revenue, portraits, camp
 let shown = null,
   isLost = false,
   isKnown = false,
+  needsAttention = false,
   version = null,
   waiting = null,
   turn = 0,
@@ -74,7 +75,7 @@ function put(render) {
   restoreFocus();
   tell();
 }
-const tell = () => showFreshness(shown?.answer, { isKnown, isLost, refresh: waiting && (() => show(waiting)) });
+const tell = () => showFreshness(shown?.answer, { isKnown, isLost, needsAttention, refresh: waiting && (() => show(waiting)) });
 
 // Nothing of what one person saw is left for the next.
 async function signOut() {
@@ -90,6 +91,7 @@ async function loadStatus() {
   const status = await ask('status');
   setKnownUntil(status.orders_known_until);
   statusAt = Date.now();
+  needsAttention = status.needs_attention;
   return status;
 }
 
@@ -145,7 +147,7 @@ async function draw({ quiet = false, back = null, loaded = null } = {}) {
     // A segment stays as it is shown until the user acts, so that they export the customers that they see.
     if (FILTERED.includes(view) && !(quiet && isWhole)) await loadSegments(a.q).catch(whoMayEnter);
     // The heartbeat keeps the status fresh. An upload changes it at once.
-    const needsStatus = Date.now() - statusAt > 60000 || shown?.view === upload,
+    const needsStatus = Date.now() - statusAt > 30000 || shown?.view === upload,
       [answer, status] = await Promise.all([loaded ?? view.load(a), needsStatus ? loadStatus() : null]).catch(whoMayEnter);
     if (mine !== turn) return;
     if (answer?.rules_version && version && answer.rules_version !== version) await learn();
@@ -215,6 +217,7 @@ async function beat() {
   const mine = turn;
   try {
     await loadStatus();
+    if (mine === turn) tell();
   } catch (error) {
     if (mine === turn) {
       if (error.status === 401) {

@@ -57,6 +57,14 @@ def own_orders_that_are_missing(place: Place) -> None:
             visit.quiet()
 
 
+def own_no_view_is_live_during_a_problem(place: Place) -> None:
+    with Visit(place) as visit:
+        alter(visit, "status", lambda answer: answer.update(needs_attention=True))
+        for view in "customers", "campaigns", "follow-up":
+            visit.open(view, "#fresh .old")
+            expect_text(visit, "#fresh .old", "Needs attention")
+
+
 def own_backup_that_has_failed(place: Place) -> None:
     """Overview does not look well, and leads to the reason and the remedy."""
     for language, width, title, badge in (

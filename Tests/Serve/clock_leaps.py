@@ -194,3 +194,20 @@ def test_a_state_ahead_of_the_clock_names_its_repair(shop: Shop) -> None:
     shop.start()
     shop.fast_forward("the customers", lambda: "gus" in shop.totals())
     assert not has_problem(shop, "state_ahead")
+
+
+def test_a_held_leap_leaves_no_lasting_date(shop: Shop) -> None:
+    open_shop(shop, backup={"folder": str(shop.folder / "backups")})
+    shop.rfmd("backup")
+    restart_on(shop, 365)
+    await_hold(shop)
+    (shop.folder / "orders.csv").write_text("order_id,customer_id,date,amount\n1,gus,2025-02-18,10.00\n")
+    shop.rfmd(f"import {shop.folder}/orders.csv --send")
+    expect_words(shop.rfmd("undo --yes", status=1), "the clock has leapt")
+    shop.stop()
+    for repair in "restore --yes", "recount --keep-orders":
+        expect_words(shop.rfmd(repair, status=1), "the clock has leapt")
+    shop.clock.set(START + 20 * DAY)
+    shop.start()
+    assert "2026" not in request(shop.ports["receiver"], "/health")[1]
+    expect_words(shop.rfmd("undo --yes", status=1), "there is no import to take back")

@@ -85,3 +85,23 @@ def test_a_resumed_undo_logs_its_losses(shop: Shop) -> None:
     lose_an_order_during_an_undo(shop)
     shop.start()
     expect_words(shop.log, "code=undo_lost_records", "shop.events: records between")
+
+
+def test_an_undo_loses_no_order_of_an_input_that_was_removed(shop: Shop) -> None:
+    open_shop(shop)
+    send(shop, table("stranger"))
+    before = shop.settings.copy()
+    with_till = before | {
+        "inputs": before["inputs"] + [{"topic": "till"}],
+        "receive": before["receive"] | {"routes": [shop.route | {"topic": "till"}]}}
+    shop.configure(**with_till)
+    shop.rfmd("reload")
+    shop.sell(5)
+    await_totals(shop, shop.ledger.totals() | {"stranger": (1, 7_000)})
+    shop.stop()
+    shop.start(**before)
+    expect_words(shop.rfmd("undo --yes", status=1), "the input 'till'", "put that input back")
+    shop.stop()
+    shop.start(**with_till)
+    undo(shop)
+    await_totals(shop, shop.ledger.totals())

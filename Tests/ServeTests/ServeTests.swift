@@ -20,6 +20,8 @@ import Testing
     @Test func fullDiskLosesNothingAndNeedsNoRestart() throws { try run("full_disk") }
     @Test func damagedFileNamesARestoreThatWorks() throws { try run("damage") }
     @Test func aRestoreChoosesItsBackupAndNamesItsEffects() throws { try run("restores") }
+    @Test func oneFileRestoresAShop() throws { try run("lost_disk") }
+    @Test func troubleReachesSomebody() throws { try run("trouble") }
     @Test func importsCountEachSaleOnceBesideWebhooks() throws { try run("imports") }
     @Test func weeklyFilesEndInTheSameOrdersAsOneFile() throws { try run("weekly_files") }
     @Test func reportsCompareLikeWithLikeAfterAnImportAndANewTier() throws { try run("like_with_like") }

@@ -1,5 +1,6 @@
 // `rfmd recount` turns its options into a `Recount`, runs it, and says how to start the daemon again.
 import Config
+import Folders
 import Options
 import Repairs
 import TextIO
@@ -17,6 +18,7 @@ enum RecountCommand {
         choices.undoesAllMerges = invocation.flags.contains("undo-merges")
         choices.undoneMerges = invocation.all("undo-merge")
         let configuration = try invocation.configuration()
+        try configuration.settings.requireTrustedClock("nothing was changed")
         let recount = Recount(
             configuration, choices, .terminal, spell: { invocation.suggestedCommand($0, operands: $1) },
             confirm: invocation.agreesIfAsked)

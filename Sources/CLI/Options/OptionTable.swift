@@ -56,7 +56,10 @@ package enum OptionTable {
             details: """
                 Connects to the address in the configuration's 'http.listen'. Exits with 1 if no daemon responds there.
                 """,
-            options: [config, Option("json", help: "print all metrics as one JSON object")]),
+            options: [
+                config, Option("json", help: "print all metrics as one JSON object"),
+                Option("check", help: "also exit with 1 if rfmd has a problem, or is not ready"),
+            ]),
         CommandSpec(
             "top", "show the daemon's status, refreshed every second; press q or Ctrl-C to quit", group: .operations,
             options: [config]),

@@ -52,7 +52,7 @@ extension Settings {
 
     /// Whether anything reads or writes the alerts topic.
     var usesAlerts: Bool {
-        cockpit.publishesAlerts || destinations.contains { $0.events.contains { $0.value == "alerts" } }
+        cockpit.publishesAlerts || destinations.contains(where: \.asksForAlerts)
     }
 }
 

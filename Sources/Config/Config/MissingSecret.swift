@@ -1,9 +1,11 @@
 // Says why a source or a destination waits, and how to enter its secret. A restored shop starts without its secrets.
 import Delivery
+import HTTPClient
 import Settings
 import TextIO
+import Webhooks
 
-package struct MissingSecret: Equatable, Sendable {
+package struct MissingSecret: Error, Equatable {
     package let text: String
     package let remedy: String
 
@@ -31,6 +33,16 @@ package struct MissingSecret: Equatable, Sendable {
 }
 
 extension Configuration {
+    /// Returns the heartbeat's address, or why it cannot be used. Returns nil if there is no heartbeat.
+    package func heartbeatURL() -> Result<Secret, MissingSecret>? {
+        guard let heartbeat = settings.heartbeat else { return nil }
+        var problems: [DestinationProblem] = []
+        let url = readSecret(heartbeat.url, &problems) { WebPool.problem(withURL: $0.revealed()) }
+        problems = problems.map { ($0.problem, isUnavailable: true) }
+        return MissingSecret(of: "the heartbeat", taking: &problems, command: nil).map { .failure($0) }
+            ?? url.map { .success($0) }
+    }
+
     /// The secrets of the destinations and the routes that this process cannot read.
     package var unreadableSecrets: [SettingsProblem] {
         (receiveProblems() + destinationProblems()).filter(\.isUnavailable).map(\.problem)

@@ -42,7 +42,7 @@ struct ReloadRule: Sendable {
     private static let reloadedKeys = [
         "preset", "ladders", "warnings", "attributes", "dimensions", "actions", "tags", "playbooks", "contact",
         "campaigns", "scores", "fit", "activity", "time", "money", "limits", "visitors", "backup", "outputs.profiles",
-        "destinations", "deliver.cockpit_url", "receive.routes", "cockpit.lists", "cockpit.report", "pull",
+        "destinations", "deliver.cockpit_url", "receive.routes", "cockpit.lists", "cockpit.report", "pull", "heartbeat",
     ]
 
     static let table: [ReloadRule] = reloadedKeys.map { ReloadRule(key: $0, need: .reload) } + startupKeys
@@ -122,7 +122,9 @@ extension ReloadRule.Change {
     }
 
     fileprivate var turnsAlertsOff: Bool {
-        old.settings.cockpit.publishesAlerts && !new.settings.cockpit.publishesAlerts
+        // A cockpit that only a destination has switched on may go on publishing after that destination has left.
+        let (before, after) = (old.settings.cockpit, new.settings.cockpit)
+        return before.publishesAlerts && !after.publishesAlerts && before.alerts != after.alerts
     }
 
     fileprivate var renamesTopicOfDaemon: Bool {

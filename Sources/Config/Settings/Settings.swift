@@ -16,6 +16,7 @@ package struct Settings: Sendable {
     package var schemaRegistry: RegistrySettings?
     /// The listen address and port for the daemon's health and metrics endpoints.
     package var listen: Located<String>?
+    package var heartbeat: HeartbeatSettings?
     package var cockpit = CockpitSettings()
     package var deliver = DeliverSettings()
     package var destinations: [DestinationSettings] = []

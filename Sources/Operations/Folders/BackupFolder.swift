@@ -79,8 +79,10 @@ package struct BackupFolder: Sendable {
         return status.st_mtim.milliseconds
     }
 
-    /// When the last good backup to a file or a pipe was made, in ms.
-    var timeElsewhere: Int64? { Self.modified(marker.path) }
+    /// When the last good backup to a file or a pipe was made, in ms. A date from a wrong clock does not count.
+    var timeElsewhere: Int64? {
+        Self.modified(marker.path).flatMap { $0 < TrustedClock.systemClocks().real + Self.day ? $0 : nil }
+    }
 
     /// Records a good backup outside the folder, if this user may write to the snapshot folder.
     package func noteBackupElsewhere() { marker.write() }

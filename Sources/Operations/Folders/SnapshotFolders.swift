@@ -26,6 +26,7 @@ package struct SnapshotFolders: Sendable {
     private let undoPoint: UndoPoint
     /// Names the folder if no snapshot is readable.
     private static let createdAt = TrustedClock().now()
+    private let known: KnownTime
 
     private static let suffix = ".aside"
     /// How long snapshots stay aside if no erasure limits that, in ms.
@@ -33,6 +34,7 @@ package struct SnapshotFolders: Sendable {
 
     package init(_ settings: Settings) {
         (path, group) = (settings.snapshots.folder.value, settings.kafka.group)
+        known = KnownTime(settings)
         maxAge = BackupFolder(settings).maxAge
         undoPoint = UndoPoint(settings)
     }
@@ -91,7 +93,7 @@ package struct SnapshotFolders: Sendable {
     /// The folder for the current snapshots. It is named after the newest of them, which is moved last. A command that
     /// is repeated after a kill therefore completes the same folder, and its own snapshots never get into it.
     package var nextFolder: String {
-        let time = snapshots(in: path).last?.record?.time ?? Self.createdAt
+        let time = snapshots(in: path).last?.record?.time ?? known.holding(Self.createdAt) ?? Self.createdAt
         return "\(path)/\(prefix).\(CivilTime.text(time).replacing(":", with: "_"))\(Self.suffix)"
     }
 

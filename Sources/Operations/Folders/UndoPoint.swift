@@ -14,6 +14,7 @@ package struct UndoPoint: Sendable {
     private let parent: String
     /// In ms. With erasure, the records that an undo reads again are kept for only half of its deadline.
     private let lifetime: Int64
+    private let clock: TrustedClock
 
     package static let absence = """
         there is no import to take back: only the latest one can be, for a week at most, and not after a restore or a \
@@ -23,6 +24,7 @@ package struct UndoPoint: Sendable {
     package init(_ settings: Settings) {
         parent = settings.snapshots.folder.value
         folder = "\(parent)/undo"
+        clock = TrustedClock(settings)
         let (week, retention) = (7 * CivilTime.millisecondsPerDay, (settings.erasure?.within ?? .max) / 2)
         lifetime = min(week, retention, BackupFolder(settings).maxAge ?? .max)
     }
@@ -44,7 +46,7 @@ package struct UndoPoint: Sendable {
     /// The import that can be taken back, or is being taken back.
     package var latest: UndoableImport? {
         guard let noted else { return nil }
-        return noted.isRunning || hasBackup && TrustedClock().now() < noted.until ? noted : nil
+        return noted.isRunning || hasBackup && clock.now() < noted.until ? noted : nil
     }
 
     private var noted: UndoableImport? {
@@ -76,7 +78,7 @@ package struct UndoPoint: Sendable {
     package func begin(id: String, files: [String]) throws(TextFailure) {
         discard()
         lossNote.remove()
-        try describe(id: id, files: files, time: TrustedClock().now())
+        try describe(id: id, files: files, time: clock.now())
     }
 
     package func describe(id: String, files: [String], time: Int64) throws(TextFailure) {

@@ -20,7 +20,7 @@ struct FollowerSetup {
     func makeFollowers(_ partitions: [String: Int32]) throws(SnapshotFailure) -> [Follower]? {
         let topics = configuration.outputs
         guard let count = partitions[topics.journal], count > 0 else { return nil }
-        let clock = TrustedClock(known: KnownTime(configuration.settings))
+        let clock = TrustedClock(configuration.settings)
         let storage = try FileSnapshotStorage(
             following: configuration.settings.snapshots.folder.value, diagnosticsFolder: reportFolder)
         // The daemon may later get an intake, the stage that maps source records and repartitions them by customer.

@@ -31,7 +31,7 @@ package struct FitPublisher {
     }
 
     private func currentPolicy() throws(TextFailure) -> RefitPolicy {
-        RefitPolicy(configuration: configuration, fits: try topic.read().fits, now: TrustedClock.systemClocks().real)
+        RefitPolicy(configuration: configuration, fits: try topic.read().fits, now: topic.clock.now())
     }
 
     // MARK: Manual actions

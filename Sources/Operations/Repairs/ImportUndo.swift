@@ -130,6 +130,7 @@ package struct ImportUndo {
         defer { withExtendedLifetime(lock) {} }
         if point.requester == nil { return }
         if point.latest == nil || !point.hasBackup { return point.discardBackup() }
+        try configuration.settings.requireTrustedClock("the import was not taken back")
         let ports = try LiveRestorePorts(configuration, reporter, isSupervised: true)
         var options = ports.options
         (options.undoesImports, options.acceptsLoss) = (true, try hasBegun())

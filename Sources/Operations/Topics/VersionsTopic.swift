@@ -1,6 +1,7 @@
 // Reads and writes `rfm.versions` for commands. The topic holds the consumer group's fits, edits and contact ledger.
 import Codec
 import Config
+import Folders
 import Intake
 import Model
 import Offline
@@ -12,12 +13,14 @@ import Worker
 package struct VersionsTopic {
     private let client: any Brokers
     private let name: String
+    /// It dates fits and edits.
+    package let clock: TrustedClock
 
     /// Returns nil if the topic does not exist. Only the daemon creates it, because it must be compacted.
     package init?(_ configuration: Configuration, on brokers: (any Brokers)? = nil) throws(TextFailure) {
         let (client, name) = (brokers ?? configuration.brokers(instance: "fit"), configuration.outputs.versions)
         if try client.ask(client.topics())[name] == nil { return nil }
-        (self.client, self.name) = (client, name)
+        (self.client, self.name, clock) = (client, name, TrustedClock(configuration.settings))
     }
 
     package func read() throws(TextFailure) -> PublishedState {
@@ -33,7 +36,7 @@ package struct VersionsTopic {
 
     /// Publishes a fit, and returns once the brokers have stored it.
     package func publish(_ fit: Fit, heldBackShare: UInt16? = nil) throws(TextFailure) {
-        let record = FitRecord(fit, publishedAt: TrustedClock.systemClocks().real, heldBackShare: heldBackShare)
+        let record = FitRecord(fit, publishedAt: clock.now(), heldBackShare: heldBackShare)
         try write([VersionsRecord(record).encoded(group: client.group)])
     }
 
@@ -47,7 +50,7 @@ package struct VersionsTopic {
     /// Reverts some of the log's edits and pauses.
     package func discard(_ edits: [Edit], in log: EditLog, of file: Configuration) throws(TextFailure) {
         let reverts = edits.map { Edit(object: $0.object, change: .revert, base: file.base(of: $0.object)) }
-        let revision = log.next(reverts, by: "rfmd edits", at: TrustedClock.systemClocks().real)
+        let revision = log.next(reverts, by: "rfmd edits", at: clock.now())
         try write([log.record(of: revision, id: revision.nonce)])
         if try !read().edits.revisions.contains(revision) {
             throw TextFailure(text: "the edits have changed: try again")
@@ -59,7 +62,7 @@ package struct VersionsTopic {
     package func prepareRecount(_ configuration: Configuration, aliases list: [AliasTable.Alias]) throws(TextFailure) {
         let topics = configuration.outputs
         let shards = configuration.mayKeepContacts ? try client.ask(client.topics())[topics.journal] ?? 0 : 0
-        let ledger = list.isEmpty ? nil : ContactLedger(group: client.group, now: TrustedClock.systemClocks().real)
+        let ledger = list.isEmpty ? nil : ContactLedger(group: client.group, now: clock.now())
         let pause = try client.ask(
             ActionPause.beforeRecount(group: client.group, topics, shards: shards, client.reader(), loading: ledger))
         let aliases = AliasTable(list)

@@ -6,6 +6,7 @@ import Cockpit
 import Codec
 import Config
 import Feed
+import Folders
 import Glibc
 import History
 import Reporting
@@ -22,6 +23,7 @@ final class AlertPublisher: Sendable {
     private let path: String
     private let hasLoadedFits: @Sendable () -> Bool
     private let logger: Logger
+    private let clock: TrustedClock
     private let thread = FeedThread()
 
     /// The delays in ms: `interval` between evaluations, `dataWait` while the data is incomplete, and `failureWait`
@@ -49,6 +51,7 @@ final class AlertPublisher: Sendable {
     ) {
         (self.cockpit, self.logger, self.hasLoadedFits) = (cockpit, logger, hasLoadedFits)
         client = configuration.brokers(instance: "\(configuration.instance)-alerts")
+        clock = TrustedClock(configuration.settings)
         topic = configuration.outputs.alerts
         path = "\(configuration.settings.cockpit.folder.value)/alerts.db"
         thread.start("alerts") { [self] in run() }
@@ -129,7 +132,7 @@ final class AlertPublisher: Sendable {
     private func save(in store: AlertStore, _ decide: (_ open: [OpenAlert], _ now: Int64) -> AlertDecision) throws
         -> AlertDecision
     {
-        let decision = decide(try store.openAlerts(), TrustedClock.systemClocks().real)
+        let decision = decide(try store.openAlerts(), clock.now())
         if !decision.records.isEmpty { try store.save(open: decision.open, appending: decision.records) }
         return decision
     }

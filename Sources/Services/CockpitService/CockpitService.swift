@@ -4,6 +4,7 @@
 import Analysis
 import Cockpit
 import Config
+import Folders
 import Glibc
 import HTTPServer
 import History
@@ -63,9 +64,11 @@ package final class CockpitService {
         let marker = AccessMarker(client: client, topic: configuration.outputs.versions, logger: logger)
         stores = try CockpitStores(settings, configuration.campaigns, marker, logger)
         var options = Cockpit.Options(configuration)
+        options.now = TrustedClock(configuration.settings).now
         options.source = source
         options.commands = commands
         options.health = { [monitor] in monitor.health }
+        options.hasProblem = { [monitor] in monitor.hasProblem }
         options.senderStatus = { [monitor] in monitor.destinations }
         let fits = fits
         sources = SourcesFeed(configuration, client)

@@ -37,7 +37,7 @@ extension StoreEraser {
                 report("\(path): \(error.text)")
             }
         }
-        let clock = TrustedClock(known: KnownTime(configuration.settings))
+        let clock = TrustedClock(configuration.settings)
         let eraser = StoreEraser(
             erased, followUps: followUps, campaigns: stores.campaigns?.store, period: policy.period,
             deleteCopies: {

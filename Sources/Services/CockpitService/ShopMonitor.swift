@@ -1,5 +1,6 @@
 // Asks the other services how they are, and keeps the daemon's pace and lag of the last hour for the Operations view.
 import Config
+import Glibc
 import Hosting
 import Model
 import Reporting
@@ -15,6 +16,9 @@ final class ShopMonitor: Sendable {
         /// The daemon's record count at the previous sample.
         var records: Double?
         var sampledAt: Int64 = .min / 2
+        /// The result of the latest look for `hasProblem`, and when that began. It is nil while one is under way.
+        var hasProblem = false
+        var lookedAt: Int64? = .min / 2
     }
 
     private let board: StatusBoard
@@ -32,6 +36,23 @@ final class ShopMonitor: Sendable {
         var health = board.health(state.withLock(\.settings))
         health.minutes = state.withLock(\.minutes)
         return health
+    }
+
+    /// Every open page asks this every few seconds, so it waits only briefly for a service that does not respond.
+    var hasProblem: Bool {
+        let now = TrustedClock.monotonic()
+        let isDue = state.withLock { state in
+            guard let lookedAt = state.lookedAt, now - lookedAt >= 3_000 else { return false }
+            state.lookedAt = nil
+            return true
+        }
+        guard isDue else { return state.withLock(\.hasProblem) }
+        SystemThread.detached("health") { [self] in
+            let hasProblem = !health.problems.isEmpty
+            state.withLock { ($0.hasProblem, $0.lookedAt) = (hasProblem, now) }
+        }
+        while state.withLock(\.lookedAt) == nil && TrustedClock.monotonic() - now < 200 { usleep(500) }
+        return state.withLock(\.hasProblem)
     }
 
     var destinations: Result<String, TextFailure>? { board.destinations(state.withLock(\.settings)) }

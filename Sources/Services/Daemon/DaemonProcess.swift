@@ -280,6 +280,8 @@ package final class DaemonProcess {
         if sharedJobs == nil { jobs.begin() }
         // Under systemd, the periodic refits belong to a timer, which the operator may have masked.
         let scheduler = FitScheduler(service, jobs, isPeriodic: sharedJobs != nil || getenv("NOTIFY_SOCKET") == nil)
+        let heartbeat = Heartbeat(host.board, logger) { service.configuration }
+        defer { heartbeat.stop() }
         while true {
             let isResting = hasWorked && !isStopping && !reload.isUnderWay
             if host.wait(milliseconds: isResting ? min(restMilliseconds, Int(notifyIntervalMilliseconds)) : 200) {
@@ -329,6 +331,7 @@ package final class DaemonProcess {
                 }
                 service.updateFitWatcher()
                 if !isStopping { scheduler.poll() }
+                heartbeat.poll()
                 let isPaused = service.areActionsPaused == true
                 if !exchange(&wasPaused, with: isPaused) && isPaused {
                     logger.warning(

@@ -75,8 +75,8 @@ package final class NightlyJobs: Sendable {
             // A run under a clock that was ahead must not stand in for the nights until then.
             let latest = clock.now() + CivilTime.millisecondsPerDay
             if let time = state.succeededAt[job], time >= dueAt, time <= latest { return }
-            // Nor may a fit bear such a date.
-            if job == .fit && KnownTime(settings).holding(TrustedClock.systemClocks().real) != nil { return }
+            // During a held leap, the fit would find nothing due, and then count as tonight's.
+            if job == .fit && TrustedClock(settings).isHeld { return }
             state.notBefore[job] = now + Self.retryMilliseconds
             let startedAt = clock.now()
             guard let child = start(job, settings, &state) else { return }

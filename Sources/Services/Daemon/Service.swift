@@ -72,7 +72,7 @@ package final class Service: Sendable {
         _ configuration: Configuration, _ environment: Environment, storage: FileSnapshotStorage, logger: Logger
     ) throws(TransportFailure) {
         let settings = configuration.settings
-        let clock = TrustedClock(known: KnownTime(settings))
+        let clock = TrustedClock(settings)
         self.clock = clock
         self.environment = environment
         transactions = TransactionWatch(environment.client, logger)

@@ -199,7 +199,7 @@ struct WorkerLog: WorkerObserver {
                 [("shard", String(shard))], id: "overfull merge")
         case .sourceLost(let partition, let from, let to, let gap):
             // Only an input that was recreated, or has lost its newest records, is read again from an earlier offset.
-            if to < from { replacedInput?.write(at: TrustedClock().now()) }
+            if to < from { replacedInput?.write() }
             logger.log(
                 .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",
                 [("partition", "\(partition)"), ("from", String(from)), ("to", String(to)), ("gap", gap)],

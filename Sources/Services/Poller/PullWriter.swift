@@ -112,7 +112,7 @@ final class PullWriter {
 
     /// When to request an order again on which the source has failed. One without an id needs a whole reread.
     func retryTime(of id: String) -> Int64 {
-        ports.clock.unconfirmedNow() + every * (id.hasPrefix(PulledOrder.unnamedPrefix) ? 60 : 5)
+        ports.clock.now() + every * (id.hasPrefix(PulledOrder.unnamedPrefix) ? 60 : 5)
     }
 
     /// Writes one batch, and returns the number of records. The file is committed first. Otherwise an edit that is

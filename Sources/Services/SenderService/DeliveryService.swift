@@ -79,7 +79,7 @@ package final class DeliveryService: Sendable {
             instance: "\(configuration.instance)-deliver", onLog: logger.librdkafkaHandler())
         (self.client, self.logger) = (client, logger)
         startedWith = configuration
-        let clock = TrustedClock(known: KnownTime(configuration.settings))
+        let clock = TrustedClock(configuration.settings)
         self.clock = clock
         watch = configuration.erasure.map { ErasureWatch($0, folder: folder, logger, clock: clock) }
         hasBackups = configuration.settings.backup.folder != nil

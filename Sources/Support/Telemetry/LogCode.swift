@@ -18,6 +18,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case configRejected = "config_rejected"
     case jobDone = "job_done"
     case jobFailed = "job_failed"
+    case heartbeatFailed = "heartbeat_failed"
 
     // MARK: Configuration warnings
 

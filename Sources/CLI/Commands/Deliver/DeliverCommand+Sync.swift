@@ -32,7 +32,7 @@ extension DeliverCommand {
         let count = try queue.withReadingPaused { () throws(TextFailure) in
             var sync = ProfileSync(
                 ladders: configuration.version.ladders.map(\.name), topics: followed,
-                now: TrustedClock.systemClocks().real)
+                now: TrustedClock(configuration.settings).now())
             sync.policy = kind.isMarketing ? configuration.version.contact : nil
             sync.looksUpContact = written.contact != nil
             let request = HTTPRequest("/v1/customers.ndjson", ["offsets": "1", "end": "1", "as": "text"])

@@ -141,7 +141,7 @@ struct QueueReview {
             throw TextFailure(
                 text: "\(name) has no refused or in-doubt message numbered \(missing), so nothing was changed")
         }
-        let (isDryRun, now) = (invocation.flags.contains("dry-run"), TrustedClock.systemClocks().real)
+        let (isDryRun, now) = (invocation.flags.contains("dry-run"), TrustedClock(command.configuration.settings).now())
         var count = selected.count
         if !isDryRun {
             try queue.explainingFailure { () throws(DatabaseFailure) in

@@ -154,7 +154,7 @@ enum ServeCommand {
     private static func logAsUpload(_ files: ImportedFiles, _ comparison: ImportComparison, _ settings: Settings) {
         let (names, answers) = files.readingToRemember(settings)
         var record = UploadRecord(
-            id: "\(Digest.random())", time: TrustedClock().now(), author: "rfmd serve", files: names)
+            id: "\(Digest.random())", time: TrustedClock(settings).now(), author: "rfmd serve", files: names)
         (record.isSent, record.doubtsAmount) = (true, files.importer.doubtsAmount)
         (record.new, record.changed, record.known) = comparison.counts
         (record.layout, record.answers) = (files.layout?.description ?? "", answers)
@@ -206,6 +206,12 @@ enum ServeCommand {
             lines += [
                 "To receive new orders, run this with your shop's kind:",
                 "  \(invocation.suggestedCommand(["add", "source", "woocommerce"]))",
+            ]
+        }
+        if !configuration.settings.destinations.contains(where: \.asksForAlerts) {
+            lines += [
+                "Nobody hears of problems yet. To get them in a chat, run this with your chat's kind:",
+                "  \(invocation.suggestedCommand(["add", "destination", "slack", "--set", "events=alerts"]))",
             ]
         }
         if invocation.isForServeUnit && !ProcessSetup.isSystemdService {

@@ -100,6 +100,7 @@ struct ShopSetup {
         lines += [
             "", "cockpit:", "  listen: \(address(1))", "  editing: true   # managers may change rules and campaigns",
             "  uploads: true   # managers may upload exports of orders (docs/orders/files.md)",
+            "  alerts: true    # destinations that list 'alerts' hear of problems (docs/operate/monitor.md)",
         ]
         if "\(stem)-data/cockpit.socket".utf8.count > StatePaths.maxSocketBytes {
             lines += ["  socket: \(StatePaths.shortSocket())"]

@@ -32,7 +32,7 @@ struct StatusCommand {
         throw CommandExit(code: ExitCode.failure)
     }
 
-    /// Returns whether the daemon is running.
+    /// Returns whether the daemon is running and, with --check, whether all is well.
     private static func show(_ configuration: Configuration, _ invocation: Invocation) throws(TextFailure) -> Bool {
         let path = invocation.configPath
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else {
@@ -71,7 +71,7 @@ struct StatusCommand {
         // The note that follows names the repair, if there is one.
         if status.isDaemonStopped && RefusalNote(configuration.settings).text != nil { return false }
         command.nextStep(status, invocation).show(afterMachineOutput: isJSON)
-        return !status.isDaemonStopped
+        return !status.isDaemonStopped && (status.health.isWell || !invocation.flags.contains("check"))
     }
 
     private func nextStep(_ status: DaemonStatus, _ invocation: Invocation) -> NextStep {

@@ -98,6 +98,7 @@ package enum SettingsLoader {
         settings.kafka = kafka(&root, secrets, isRequired: needsKafka && settings.data == nil)
         settings.schemaRegistry = schemaRegistry(&root, secrets)
         settings.listen = listen(&root)
+        settings.heartbeat = heartbeat(&root)
         settings.log = log(&root)
         settings.deliver = deliver(&root)
         settings.destinations = destinations(&root)

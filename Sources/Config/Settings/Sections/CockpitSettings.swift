@@ -22,7 +22,11 @@ package struct CockpitSettings: Sendable {
     /// Whether users can mark follow-ups as done in this cockpit. Enable it on only one cockpit per consumer group.
     package var acceptsFollowUpMarks = true
     /// Whether this cockpit publishes its alerts to Kafka. Enable it on only one cockpit per consumer group.
-    package var publishesAlerts = false
+    package var publishesAlerts: Bool { alerts ?? isAskedForAlerts }
+    /// The value of `cockpit.alerts`.
+    package var alerts: Bool?
+    /// Whether a destination lists alerts, in a shop that cannot have a second cockpit.
+    var isAskedForAlerts = false
     /// Whether managers can change rules and playbooks in the cockpit. The daemon and the sender read this too.
     package var allowsEditing = false
     /// Whether managers can upload order files in the cockpit. The daemon reads this too.
@@ -67,7 +71,7 @@ extension SettingsLoader {
             history.finish()
         }
         cockpit.acceptsFollowUpMarks = section.flag("ticks") ?? cockpit.acceptsFollowUpMarks
-        cockpit.publishesAlerts = section.flag("alerts") ?? cockpit.publishesAlerts
+        cockpit.alerts = section.flag("alerts")
         cockpit.allowsEditing = section.flag("editing") ?? cockpit.allowsEditing
         cockpit.uploads = section.flag("uploads") ?? cockpit.uploads
         if cockpit.uploads && !routesCustomers {

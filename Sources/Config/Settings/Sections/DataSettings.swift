@@ -46,8 +46,9 @@ extension SettingsLoader {
         place(&settings.deliver.folder, at: "deliver")
         // The log is always within reach, so a spool that remains from Kafka is not used.
         settings.receive.spool = nil
-        // Nor does another machine ever take over.
+        // Nor does another machine ever take over, or run a second cockpit that would publish every alert again.
         settings.snapshots.isInKafka = false
+        settings.cockpit.isAskedForAlerts = settings.destinations.contains(where: \.asksForAlerts)
     }
 }
 

@@ -169,6 +169,8 @@ extension Section {
 }
 
 extension DestinationSettings {
+    package var asksForAlerts: Bool { events.contains { $0.value == "alerts" } }
+
     /// Whether a destination may have this name, which becomes the name of a file.
     package static func isValid(name: String) -> Bool { name.wholeMatch(of: /[A-Za-z0-9_][A-Za-z0-9_-]{0,63}/) != nil }
 }

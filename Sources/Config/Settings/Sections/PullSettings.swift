@@ -104,7 +104,7 @@ extension Section {
         }
     }
 
-    private mutating func requiredSecret(_ key: String, _ meaning: String) -> DeferredSecret? {
+    mutating func requiredSecret(_ key: String, _ meaning: String) -> DeferredSecret? {
         if node(key) == nil { problems.add(location, fullKey(key), "is required: \(meaning)") }
         return deferredSecret(key)
     }

@@ -1,5 +1,6 @@
-// Keeps the secrets in the configuration's `destinations`, `receive` and `pull` sections, such as URLs and API keys,
-// out of error messages. A typo can put a secret anywhere, so only text that is known to be harmless is shown.
+// Keeps the secrets in the configuration's `destinations`, `receive`, `pull` and `heartbeat` sections, such as URLs and
+// API keys, out of error messages. A typo can put a secret anywhere, so only text that is known to be harmless is
+// shown.
 
 enum SecretMask {
     /// The destination keys that take names or numbers as values.
@@ -15,7 +16,7 @@ enum SecretMask {
         "actions", "activity", "attributes", "campaigns", "cockpit", "contact", "deliver", "dimensions", "emit_from",
         "erasure", "fit", "http", "identity", "inputs", "instance", "kafka", "ladders", "limits", "money", "outputs",
         "partitions", "playbooks", "preset", "schema_registry", "scores", "snapshots", "tags", "time", "warnings",
-        "workers", "backup", "receive", "pull", "log",
+        "workers", "backup", "receive", "pull", "log", "heartbeat",
     ]
 
     static func resemblesSecret(_ text: String) -> Bool { text.contains("://") || text.contains("whsec_") }
@@ -33,6 +34,7 @@ enum SecretMask {
             // Users sometimes name this section `webhooks` or `alerts` by mistake.
             if text.contains("destination") && text.contains(/(^|[\s{,"'])destinations?["']?\s*:/) { break }
             if text.hasPrefix("webhooks:") || text.hasPrefix("alerts:") { break }
+            if text.contains("heartbeat") && text.contains(/(^|[\s{,"'])heartbeat["']?\s*:/) { break }
             if text.contains("rec") && text.contains(/(^|[\s{,"'])rec(ei|ie)ver?["']?\s*:/) { break }
             if text.contains("pull") && text.contains(/(^|[\s{,"'])pulls?["']?\s*:/) { break }
             if start == 0 { return nil }

@@ -29,7 +29,7 @@ package enum TextOrigin: Sendable {
 
     private static let keysWithoutEffectOnPreviews: Set<String> = [
         "instance", "data", "kafka", "schema_registry", "http", "log", "inputs", "workers", "partitions", "emit_from",
-        "deliver", "outputs.prefix", "pull",
+        "deliver", "outputs.prefix", "pull", "heartbeat",
         "receive", "backup", "snapshots.folder", "outputs.topics", "cockpit.listen", "cockpit.names", "cockpit.socket",
         "cockpit.folder", "cockpit.customer_link", "cockpit.history", "cockpit.lists", "cockpit.report",
         "destinations.certificates", "destinations.body", "destinations.test_to", "playbooks.with",

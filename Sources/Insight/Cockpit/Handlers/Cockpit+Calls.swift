@@ -33,7 +33,8 @@ extension Cockpit {
         }
         let corrected = replaced.flatMap { body.mayCorrect($0.mark, in: history, as: user) ? $0 : nil }
         let amendedAt = replaced.map { MarkRequest.time(amending: $0.mark, in: history) }
-        let time: Int64 = corrected?.mark.at ?? amendedAt ?? MarkRequest.time(after: history.marks.last?.mark)
+        let time: Int64 =
+            corrected?.mark.at ?? amendedAt ?? MarkRequest.time(after: history.marks.last?.mark, now: options.now())
         // A corrected call keeps its caller and its occasion, and so does not settle a warning that came later.
         let author = corrected == nil ? user : corrected?.mark.by
         let done = replaced.flatMap { $0.mark.isNoteOnly || $0.mark.putOffUntil != nil ? nil : $0.mark }

@@ -125,6 +125,7 @@ extension Cockpit {
             json.string("connection_problem", followers.compactMap(\.connectionProblem).first)
             json.decimal("behind_seconds", allShards.compactMap(\.lagMilliseconds).max().map { Int128($0) }, digits: 3)
             write(ordersKnownUntil: shards.ordersKnownUntil, to: json)
+            json.bool("needs_attention", options.hasProblem() || options.sources()?.problems.isEmpty == false)
             json.bool("import_awaited", allShards.contains { $0.isAwaitingImport })
             json.number("compared", Int64(followers.reduce(0) { $0 + $1.verifiedBatches }))
             json.number("defects", Int64(followers.reduce(0) { $0 + $1.mismatches }))

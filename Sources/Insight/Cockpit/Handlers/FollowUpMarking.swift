@@ -90,7 +90,7 @@ struct MarkRequest {
     }
 
     /// Returns the time for a new mark. The newest mark decides, even if the clock has been set back.
-    static func time(after last: FollowUpMark?) -> Int64 { max(TrustedClock.systemClocks().real, (last?.at ?? 0) + 1) }
+    static func time(after last: FollowUpMark?, now: Int64) -> Int64 { max(now, (last?.at ?? 0) + 1) }
 
     /// Returns the time for a second account of a call. It directly follows the latest call, so that it decides the
     /// status but starts no new rest.
@@ -121,7 +121,7 @@ extension Cockpit {
         }
         let mark = try body.mark(
             reason: listed.reason, episode: listed.episode, today: listed.today, by: user,
-            at: MarkRequest.time(after: listed.marks.last?.mark))
+            at: MarkRequest.time(after: listed.marks.last?.mark, now: options.now()))
         try changeMarks { () throws(DatabaseFailure) in
             if let mark {
                 // A colleague's note moves to a key that the new mark cannot replace.

@@ -42,6 +42,9 @@ package struct ShopHealth: Sendable {
         (try? daemon.get())?.failedChecks.isEmpty == true && !problems.contains { $0.kind == .serviceSilent }
     }
 
+    /// Whether the daemon is ready, and no service has a problem.
+    package var isWell: Bool { isComplete && problems.isEmpty }
+
     /// Adds what the intake has stored about the sources, in case it runs on another machine.
     package func completed(by stored: SourcesReport?) -> ShopHealth {
         guard sources == nil, let stored else { return self }

@@ -13,6 +13,12 @@ extension Restore {
                 text: "an import can be taken back only with 'identity' or 'erasure', and not after a recount or a move"
             )
         }
+        if !options.acceptsLoss, let input = try removedInputWithLiveRecords() {
+            throw TextFailure(
+                text:
+                    "the input '\(input)' has had records since the import, but is no longer configured, so taking the "
+                    + "import back would lose them: put that input back, reload, and try again")
+        }
         try require(
             options.acceptsLoss || !plan.mayLackInputs && plan.unreadable.isEmpty,
             "records since the import have been deleted, so taking it back would lose more than the import")
@@ -34,6 +40,20 @@ extension Restore {
             cluster.hasAppliedImports(topics), "rfmd has not read the whole import yet: let it run, and try again")
         lasting.add(found.record)
         return found
+    }
+
+    /// Returns an input that the intake has read since the backup, and that nothing would read again. The backup need
+    /// not know it, because it may have been added and removed in between.
+    private func removedInputWithLiveRecords() throws -> String? {
+        var read: [String: [Int64]] = [:]
+        try cluster.scan(topics.intake) { record, _ in
+            if case .positions(let source, let offsets)? = record.intakeState { read[source] = offsets }
+        }
+        for (source, offsets) in read.sorted(by: { $0.key < $1.key }) where !options.sources.contains(source) {
+            let start = try backup.sources[source]?.map(\.offset) ?? cluster.offsets(in: source, at: backup.time)
+            if zip(offsets, start).contains(where: >) { return source }
+        }
+        return nil
     }
 
     /// Refuses a state from between an import and its undo. The shards may come from snapshots, which have their own times.

@@ -89,10 +89,12 @@ struct DestinationAddition {
         // A chat is where people should hear that a source has stopped.
         if isNew && kind.isChat {
             let events = change.settings.ladders.prefix(1).map(\.name.value) + ["warnings", "alerts"]
-            if change.setDefault(entry + ["events"], to: "[\(events.joined(separator: ", "))]") {
-                change.setDefault(["cockpit", "alerts"], to: "true")
-            }
+            change.setDefault(entry + ["events"], to: "[\(events.joined(separator: ", "))]")
         }
+        let events = (0..<change.editor.count(at: entry + ["events"])).map {
+            change.editor.scalar(at: entry + ["events", "\($0)"])
+        }
+        if events.contains("alerts") { change.setDefault(["cockpit", "alerts"], to: "true") }
         // Guests have no id that a marketing system knows, but it can find everybody by address.
         if isNew && kind.isMarketing && kind.identifiers.contains("email")
             && change.editor.count(at: entry + ["id_is"]) == 0

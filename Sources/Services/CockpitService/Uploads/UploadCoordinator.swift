@@ -39,6 +39,7 @@ final class UploadCoordinator: UploadService {
     /// The folder of the embedded log, or nil on Kafka.
     private let dataPath: String?
     private let logger: Logger
+    private let clock: TrustedClock
 
     /// What an order adds to the data folder at most, in bytes (docs/development/performance.md).
     private static let bytesPerOrder = 2_048
@@ -50,6 +51,7 @@ final class UploadCoordinator: UploadService {
         undoPoint = isServed ? UndoPoint(settings) : nil
         (folder, store) = (UploadFolder(settings.cockpit), UploadStore(in: settings.cockpit.folder.value))
         (configPath, dataPath, self.logger) = (settings.file, settings.data?.value, logger)
+        clock = TrustedClock(settings)
         accepted = Mutex(settings.files)
     }
 
@@ -76,7 +78,7 @@ final class UploadCoordinator: UploadService {
             file.name = UploadFolder.safeName(file.name, among: files.map(\.name))
             files.append(file)
         }
-        let upload = Upload(id: "\(Digest.random())", author: author, time: TrustedClock().now(), files: files)
+        let upload = Upload(id: "\(Digest.random())", author: author, time: clock.now(), files: files)
         try job.withLock { job throws(UploadFailure) in
             if job?.upload.state.isFinal == false { throw Self.uploadOpen }
             if undoPoint?.requester != nil { throw UploadFailure(.stale, "the latest import is being taken back") }
@@ -127,7 +129,7 @@ final class UploadCoordinator: UploadService {
             }
             if let dataPath { try UploadFolder.requireSpace(for: result.orders * Self.bytesPerOrder, at: dataPath) }
             let names = job.upload.files.map(\.name)
-            job.record = UploadRecord(id: id, time: TrustedClock().now(), author: author, files: names)
+            job.record = UploadRecord(id: id, time: clock.now(), author: author, files: names)
             (job.upload.state, job.upload.failure) = (.sending, nil)
             saveRecord(of: job)
             let (new, changed, known) = result.counts

@@ -88,6 +88,9 @@ package final class HealthEndpoints: Sendable {
         metrics.otherProblems += service?.pollers.problems ?? []
         metrics.otherProblems += service?.copying.problems(trimDenial: service?.trimmer.denial) ?? []
         metrics.otherProblems += metrics.fits?.problems ?? []
+        if case .failure(let missing)? = service?.configuration.heartbeatURL() {
+            metrics.otherProblems.append(missing.problem)
+        }
         metrics.copies = service?.copying.copier?.status
         if let service, terms.describesCluster {
             (metrics.groupShards, metrics.unserved) = (service.environment.partitions, service.shardWatch.finding)
