@@ -181,7 +181,7 @@ let package = Package(
             [
                 "Model", "Engine", "Codec", "Disk", "Threads", "TextIO", "Processes", "Intake", "Worker", "LocalLog",
                 "SnapshotStore", "Delivery", "Cockpit", "Settings", "Config", "Backup", "Offline", "Folders", "Topics",
-                "DeadLetters",
+                "DeadLetters", "Rules",
             ]),
         library(
             "Operations/Refits",

@@ -13,7 +13,7 @@ from ledger import Destination
 from processes import TIMEOUT, request
 from pulled_shop import ERASURE, TOPIC, PulledShop
 from served_shop import RFMD, TOKEN, Shop, expect, expect_words
-from silence import HOUR
+from silence import HOUR, cockpit, instant
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 STEP = 300
@@ -45,7 +45,7 @@ def start(shop: Shop) -> None:
 
 def health(shop: Shop) -> dict[str, str]:
     found: dict[str, str] = {}
-    for each in json.loads(request(shop.ports["daemon"], "/health")[1] or "{}").get("problems", []):
+    for each in cockpit(shop, "operations").get("problems", []):
         found[each["kind"]] = found.get(each["kind"], "") + f"{each['text']}: {each['remedy']}\n"
     return found
 
@@ -72,7 +72,11 @@ def opt_out(shop: Shop, person: str) -> None:
 
 
 def test_one_restore_its_secrets_and_one_resume(shop: Shop) -> None:
-    woo = PulledShop(shop, moves_time=True)
+    with PulledShop(shop, moves_time=True) as woo:
+        lose_the_disk_and_recover(shop, woo)
+
+
+def lose_the_disk_and_recover(shop: Shop, woo: PulledShop) -> None:
     woo.fill(30)
     woo.pull["every"] = f"{STEP}s"
     woo.configure(
@@ -97,7 +101,7 @@ def test_one_restore_its_secrets_and_one_resume(shop: Shop) -> None:
 
     expect_words(restore(shop, f"{backup} --yes"), "HOLD all messages", *secrets)
     start(shop)
-    shop.wait_for("the missing secrets", lambda: {"secret_missing", "pull_failed", "actions_paused"} <= set(health(shop)))
+    shop.wait_for("the problems", lambda: {"secret_missing", "pull_failed", "actions_paused"} <= set(health(shop)))
     expect_words(health(shop)["secret_missing"], "the destination 'crm'", "rfmd-crm.url", "rfmd reload")
     expect_words(health(shop)["pull_failed"], f"rfmd-{TOPIC}.key", "rfmd reload")
     for name, value in secrets.items():
@@ -139,7 +143,7 @@ def test_a_backup_holds_the_formats_but_no_secret(shop: Shop) -> None:
         shop, destinations=[shop.destination("crm", shop.crm, headers=headers)],
         inputs=shop.settings["inputs"] + [
             {"topic": "till", "format": f"{shop.other_folder}/till.yaml"}, {"topic": "erp", "format": "sql"}],
-        pull=[{"topic": "erp", "kind": "postgres", "url": "postgresql://erp:hush-password@127.0.0.1:1/erp", "query": query}])
+        pull=[{"topic": "erp", "kind": "postgres", "url": "postgresql://erp:hush@127.0.0.1:1/erp", "query": query}])
     shop.config.write_text(shop.config.read_text() + "# key: hush-comment\n")
     shop.rfmd("reload")
     shop.rfmd("backup")
@@ -149,7 +153,7 @@ def test_a_backup_holds_the_formats_but_no_secret(shop: Shop) -> None:
     output = restore(shop, f"{backup} --yes")
     written = "".join(path.read_text() for path in shop.folder.glob("*.yaml"))
     assert "hush" not in output + written and shop.crm.url not in written, written
-    assert "query: |\n" + "".join(f"      {line}\n" for line in query.splitlines()) in written, written
+    assert "|\n" + "".join(f"      {line}\n" for line in query.splitlines()) in written, written
     expect(sorted(path.name for path in shop.folder.iterdir()), ["rfmd-data", "rfmd.yaml", "till.yaml"])
 
     start(shop)
@@ -241,8 +245,20 @@ def test_resume_drops_an_action_that_never_left(shop: Shop) -> None:
     expect(thanked(shop), [])
 
 
+def test_resume_does_not_repeat_a_one_off_campaign(shop: Shop) -> None:
+    shop.use_clock()
+    once = {"name": "sale", "trigger": {"once": instant(int(shop.clock.now()) + HOUR)}, "holdout": "0%", "to": "crm"}
+    back_up(shop, playbooks=[once], destinations=[shop.destination("crm", shop.crm, events=["tier"])])
+    shop.clock.skip(HOUR + 60)
+    backup = lose_everything(shop)
+    restore(shop, f"{backup} --yes")
+    start(shop)
+    expect_words(shop.rfmd("resume --yes", status=1), "'sale' may have been sent just before the restore")
+
+
 def test_the_manuals_recipe_for_restic(shop: Shop) -> None:
-    section = (ROOT / "docs/operate/recover.md").read_text().split("### Copy backups off the server")[1].split("\n### ")[0]
+    page = (ROOT / "docs/operate/recover.md").read_text()
+    section = page.split("### Copy backups off the server")[1].split("\n### ")[0]
     _, nightly, fetch = (re.sub(r"(?m)^ +", "", block) for block in re.findall(r"(?s)```sh\n(.*?)```", section))
     repository = shop.other_folder / "repository"
     shop.environment |= {

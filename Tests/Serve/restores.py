@@ -130,7 +130,8 @@ def test_a_larger_successor_keeps_and_reports_its_predecessors_backup(shop: Shop
     for _ in range(3):
         shop.rfmd("backup")
     expect((old.exists(), len(list(folder.glob("*Z.rfmbackup")))), (True, 2))
-    problem, = shop.wait_for("the problem", lambda: other_shops(shop))
+    shop.wait_for("the problem", lambda: other_shops(shop))
+    problem, = other_shops(shop)
     # The rotation leaves two days for a night without a backup.
     last_day = datetime.datetime.fromtimestamp(old.stat().st_mtime, datetime.UTC).date() + datetime.timedelta(days=28)
     expect_words(problem["text"], f"deletes it on {last_day}")
@@ -151,6 +152,19 @@ def test_a_shop_keeps_its_id_through_a_lost_disk_and_a_recount(shop: Shop) -> No
         shop.rfmd("backup")
         assert not earlier & set(folder.iterdir()), f"after {repair}, the shop no longer rotates its own backups"
         shop.stop()
+
+
+def test_a_backup_after_a_lost_log_is_still_the_shops_own(shop: Shop) -> None:
+    shop.start(backup={"folder": str(shop.folder / "backups")})
+    shop.check()
+    shop.rfmd("backup")
+    shop.stop()
+    good = max((shop.folder / "backups").glob("*Z.rfmbackup"))
+    for file in shop.data.glob("log.db*"):
+        file.unlink()
+    shop.rfmd("restore --dry-run")
+    shop.rfmd("backup", None)
+    expect_words(shop.rfmd("restore --dry-run"), f"Use the backup {good}")
 
 
 def test_an_empty_shops_backups_displace_only_each_other(shop: Shop) -> None:

@@ -24,7 +24,8 @@ extension OptionTable {
             Without FILE, this restores the newest state in backup.folder and snapshots.folder. If the records that \
             followed the backup are lost, it also uses newer snapshots. The snapshots are then set aside, not deleted.
 
-            In a folder without a configuration, a FILE of 'rfmd serve' brings its own, but no secrets. If the restore \
+            In a folder without a configuration, a FILE of 'rfmd serve' brings its own, but no secrets. If this \
+            machine has another shop, add --config rfmd.yaml, or that shop is restored. If the restore \
             may have lost something, rfmd then sends only alerts, erasures and withdrawals until 'rfmd resume'. With \
             --yes and an existing configuration, only actions and marketing destinations wait.
 

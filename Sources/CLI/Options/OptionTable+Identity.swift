@@ -12,7 +12,7 @@ extension OptionTable {
 
             A restore that may have lost something holds all messages but alerts, erasures and withdrawals. Repeat the \
             opt-outs and erasures since the backup, and then run this command. It waits until rfmd has read them, and \
-            drops all waits and unsent actions, so that nobody gets a campaign twice.
+            drops all waits and unsent actions, which may repeat what was sent before the loss.
 
             With contact.wait_for_orders, actions also wait while a source of orders has gone quiet. If the shop is only \
             closed, say so with --silence-is-real.

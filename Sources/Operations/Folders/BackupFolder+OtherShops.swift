@@ -1,7 +1,6 @@
 // Tells this shop's backups from those of other shops in the same folder, such as a predecessor that was lost. Those may
 // be the only copy of that shop's opt-outs, so they are reported, and never rotated.
 import Backup
-import Glibc
 import Model
 import Reporting
 import Synchronization
@@ -11,17 +10,17 @@ extension BackupFolder {
     /// By path. An old backup must be read to its end to find its id, and the health asks every few seconds.
     private static let knownIDs = Mutex<[String: (modified: Int64?, id: String?)]>([:])
 
-    /// Returns nil if the file is damaged, and an empty string if it may not be read or does not know its shop.
+    /// Returns an empty string if the file cannot be read, or does not know its shop. Returns nil if it is no backup at all.
     private static func shopID(of path: String) -> String? {
-        guard access(path, R_OK) == 0 else { return "" }
         let modified = modified(path)
         if let known = knownIDs.withLock({ $0[path] }), known.modified == modified { return known.id }
-        let id = try? BackupReader(path: path).readShopID()
+        guard let start = Files.bytes(of: path, stoppingAfter: BackupFormat.magic.count) else { return "" }
+        let id = start.starts(with: BackupFormat.magic) ? (try? BackupReader(path: path).readShopID()) ?? "" : nil
         knownIDs.withLock { $0[path] = (modified, id) }
         return id
     }
 
-    /// Whether the rotation counts this file. A damaged one is of no use to any shop.
+    /// Whether the rotation counts this file. One that is no backup at all is of no use to any shop.
     func isRotated(_ path: String) -> Bool { Self.shopID(of: path).map { $0 == shopID.text } ?? true }
 
     /// Whether the file is known to be of another shop than the one with this id.

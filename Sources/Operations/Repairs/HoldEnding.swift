@@ -17,6 +17,7 @@ import Glibc
 import Intake
 import Model
 import Offline
+import Rules
 import Settings
 import SnapshotStore
 import TextIO
@@ -25,7 +26,7 @@ import Topics
 import Worker
 
 package struct HoldEnding {
-    private typealias Shard = (waits: Int, hasPlaybooks: Bool, isCatchingUp: Bool, restoredAt: Int64)
+    private typealias Shard = (waits: Int, hasPlaybooks: Bool, isSettled: Bool, isCatchingUp: Bool, restoredAt: Int64)
 
     private let configuration: Configuration
     private let client: any Brokers
@@ -53,11 +54,19 @@ package struct HoldEnding {
             return shards.contains(where: \.isCatchingUp) ? "rfmd is still catching up after the restore" : nil
         }
         let restoredAt = shards.map(\.restoredAt).max() ?? 0
+        try checkOneOffs(before: restoredAt)
         try wait { try pullProblem(since: restoredAt) ?? backlogProblem() }
         let dropped = (try loadShards().reduce(0) { $0 + $1.waits }, try countUnsentActions())
         try topic.write([pause.drop])
-        try wait { try loadShards().contains(where: \.hasPlaybooks) ? "rfmd has not ended all waits yet" : nil }
+        // Some customers keep the previous rules until their shard has settled.
+        try wait {
+            try loadShards().allSatisfy { !$0.hasPlaybooks && $0.isSettled } ? nil : "rfmd has not ended all waits yet"
+        }
         try topic.write([pause.confirmation])
+        // An order that is placed after this command must find its playbooks. The hold has ended in any case.
+        if shards.contains(where: \.hasPlaybooks) {
+            try? wait { try loadShards().allSatisfy(\.hasPlaybooks) ? nil : "rfmd has not started the campaigns yet" }
+        }
         return dropped
     }
 
@@ -75,6 +84,20 @@ package struct HoldEnding {
                 reporter.notice("Waiting, because \(reason).\n")
             }
             usleep(500_000)
+        }
+    }
+
+    /// A one-off campaign selects its customers again when it returns to the rules, unless it is too late for it.
+    private func checkOneOffs(before restoredAt: Int64) throws {
+        let now = TrustedClock(configuration.settings).now()
+        for playbook in try configuration.withEdits().version.playbooks {
+            guard let time = playbook.onceTime, time <= restoredAt, now - time < PlaybookSource.maxOnceDelay else {
+                continue
+            }
+            throw TextFailure(
+                text:
+                    "the one-off campaign '\(playbook.name)' may have been sent just before the restore, and would be sent "
+                    + "again: repeat this command after \(CivilTime.text(time + PlaybookSource.maxOnceDelay))")
         }
     }
 
@@ -104,15 +127,16 @@ package struct HoldEnding {
             let state = try client.ask(shards.load(journal.partition))
             guard
                 let shard = BackupShard(
-                    record: state.record, version: state.version, previousVersion: state.previousVersion)
+                    record: state.record, version: state.version, previousVersion: nil)
             else { preconditionFailure("a shard that was loaded cannot be decoded") }
             let customers = CustomerReader(state.engine)
             let waits = (0..<customers.customerCount).reduce(0) {
                 $0 + customers.playbooks(of: $1).steps.count { !$0.isAction }
             }
-            // Some customers keep the previous version until the new one has reached them all.
-            let hasPlaybooks = !(shard.version.playbooks + (shard.previousVersion?.playbooks ?? [])).isEmpty
-            return (waits, hasPlaybooks, state.engine.isCatchingUp, shard.record.genesis.createdAt)
+            return (
+                waits, !shard.version.playbooks.isEmpty, state.engine.isSettled, state.engine.isCatchingUp,
+                shard.record.genesis.createdAt
+            )
         }
     }
 

@@ -6,21 +6,25 @@ import Codec
 import Config
 import Folders
 import Model
+import Settings
 import Worker
 
 package struct ShopID {
     private let client: any Brokers
     private let topic: String
     private let copy: NoteFile
+    private let snapshots: String
 
     package init(_ configuration: Configuration, _ client: any Brokers) {
         (self.client, topic) = (client, configuration.outputs.versions)
         copy = BackupFolder(configuration.settings).shopID
+        snapshots = configuration.settings.snapshots.folder.value
     }
 
-    /// Returns the id, and renews the copy. A shop from before 0.7.0 has the id of its cluster, as its backups do.
+    /// Returns the id, and renews the copy. If the topic is lost, the copy counts. A shop from before 0.7.0 has neither,
+    /// and has the id of its cluster, as its backups do.
     package func read() throws(TransportFailure) -> String {
-        let id = try stored() ?? (try? client.admin().clusterID()) ?? ""
+        let id = try stored() ?? copy.text ?? (try? client.admin().clusterID()) ?? ""
         if !id.isEmpty && copy.text != id { copy.write(id) }
         return id
     }
@@ -30,7 +34,13 @@ package struct ShopID {
         let reader = try client.reader("shop-id")
         defer { reader.close() }
         let isNew = try reader.range(of: TopicPartition(topic: topic, partition: 0)).end == 0
-        if isNew { try adopt(Digest.random().description) } else { _ = try read() }
+        guard isNew else {
+            _ = try read()
+            return
+        }
+        // A shop that has lost only the topic continues from its snapshots.
+        let former = SnapshotFolders.hasSnapshots(in: snapshots) ? copy.text : nil
+        try adopt(former ?? Digest.random().description)
     }
 
     /// A restored shop continues the one that the backup saw, and so takes its id.

@@ -26,8 +26,8 @@ final class ReceiverStatus: Sendable {
         var unknownPaths: [String: (path: String, time: Int64)] = [:]
         var neededTopics: [String] = []
         /// The topics that the brokers last listed, or nil if none responded.
-        var missingSecrets: [HealthProblem] = []
         var knownTopics: [String: Int32]?
+        var missingSecrets: [HealthProblem] = []
         /// Why the embedded log cannot store a webhook, if it cannot.
         var logProblem: String?
         var spool: Spool?

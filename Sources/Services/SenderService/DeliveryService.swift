@@ -213,7 +213,9 @@ package final class DeliveryService: Sendable {
                 let readsLedger = destination.readsContactLedger || slot.configured.topics.actions != nil
                 let restoredAt = try queue.restoreTimeOfWaitingEvents()
                 let readsPause = readsLedger || watch != nil && restoredAt != nil
-                let holds = mayBePaused || startedWith.settings.ownsAllTopics ? versions.start(isRequired: false) : nil
+                let holds =
+                    mayBePaused || readsPause || startedWith.settings.ownsAllTopics
+                    ? versions.start(isRequired: false) : nil
                 slot.running = RunningDestination(
                     destination, topics, queue, ports, erasures: erasures,
                     refusals: readsPause ? versions.start(isRequired: readsLedger && mayBePaused) : nil,
