@@ -147,7 +147,7 @@ let package = Package(
             "Config/Config",
             [
                 "Model", "Rules", "Engine", "Codec", "TextIO", "HTTPServer", "HTTPClient", "SQLClient", "Intake",
-                "Webhooks",
+                "Webhooks", "Threads",
                 "Registry", "Pull", "Worker", "KafkaTransport", "LocalLog", "Delivery", "Analysis", "Settings",
             ], cold),
 

@@ -8,6 +8,7 @@ import re
 import shutil
 import subprocess
 
+from accepted import send_campaign_to
 from first_start import Terminal
 from ledger import Destination
 from processes import TIMEOUT, request
@@ -243,6 +244,27 @@ def test_resume_drops_an_action_that_never_left(shop: Shop) -> None:
     expect_words(shop.rfmd("resume --yes"), "Dropped 0 waits and 1 unsent action")
     shop.wait_for("an empty queue", lambda: '"waiting":0' in request(shop.ports["sender"], "/status")[1])
     expect(thanked(shop), [])
+
+
+def test_add_asks_for_a_lost_secret_instead_of_making_a_new_one(shop: Shop) -> None:
+    back_up(shop)
+    restore(shop, f"{lose_everything(shop)} --yes")
+    start(shop)
+    command = f"add destination webhook --name crm --url {shop.crm.url}"
+    expect_words(shop.rfmd(command, None), "--secret-file")
+    expect(list(shop.folder.glob("rfmd-crm.*")), [])
+    expect_words(shop.rfmd(f"{command} --secret-file {shop.key['file']}"), "Saved the destination 'crm'")
+    shop.wait_for("the destination", lambda: "'crm'" not in health(shop)["secret_missing"])
+
+
+def test_the_plan_names_a_campaign_without_its_destination(shop: Shop) -> None:
+    shop.start(backup={"folder": str(shop.folder / "backups")}, cockpit=shop.settings["cockpit"] | {"editing": True})
+    shop.check()
+    send_campaign_to(shop, "crm")
+    shop.rfmd("backup")
+    shop.stop()
+    shop.configure(destinations=[])
+    expect_words(shop.rfmd("restore --dry-run"), "will NOT START", "'welcome'", "'crm'", "in an empty folder")
 
 
 def test_resume_does_not_repeat_a_one_off_campaign(shop: Shop) -> None:

@@ -1,5 +1,6 @@
 // Says why a source or a destination waits, and how to enter its secret. A restored shop starts without its secrets.
 import Delivery
+import Glibc
 import HTTPClient
 import Settings
 import TextIO
@@ -27,8 +28,11 @@ package struct MissingSecret: Error, Equatable {
 
     /// `command` is what follows `rfmd add`.
     static func remedy(command: [String]?) -> String {
-        "put the secret into its file, which only rfmd's user may read, and run 'rfmd reload'"
-            + (command.map { ", or enter it with: \(ShellText.line(["rfmd", "add"] + $0))" } ?? "")
+        let user = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_name) } ?? String(geteuid())
+        let byFile =
+            "run 'install -m 600 -o \(user) /dev/stdin FILE' with that file, paste the secret, press Enter and Ctrl-D, "
+            + "and run 'rfmd reload'"
+        return byFile + (command.map { ". Or enter it with: \(ShellText.line(["rfmd", "add"] + $0))" } ?? "")
     }
 }
 

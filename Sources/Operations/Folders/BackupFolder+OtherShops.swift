@@ -44,6 +44,7 @@ extension BackupFolder {
             "the backup folder has \(others.count.counted("backup")) of another shop, or of this one from before it was "
                 + "set up anew. The newest is from \(day(newest.time))\(expiry)",
             remedy: "to get its customers and opt-outs back, stop rfmd and run: "
-                + "\(ShellText.line(["rfmd", "restore", newest.path])) (otherwise, move those backups elsewhere)")
+                + "\(ShellText.line(["rfmd", "restore", newest.path])) (for its settings too, add --config rfmd.yaml in an empty folder). "
+                + "Otherwise, move those backups elsewhere")
     }
 }

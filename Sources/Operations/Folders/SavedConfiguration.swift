@@ -16,7 +16,7 @@ package struct SavedConfiguration {
     private static let folder = "config/"
 
     /// Returns whether a file in a backup belongs to the configuration.
-    static func owns(_ name: String) -> Bool { name.hasPrefix(folder) }
+    package static func owns(_ name: String) -> Bool { name.hasPrefix(folder) }
 
     static func backUp(_ settings: Settings, to writer: BackupWriter) throws(TextFailure) {
         guard settings.hasMovableFolder else { return }

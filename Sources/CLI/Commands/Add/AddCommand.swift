@@ -32,7 +32,7 @@ enum AddCommand {
         let (configuration, name) = (change.configuration, change.name)
         let subject = "the \(invocation.operands[0]) '\(name)'"
         let outcome =
-            change.hasChangedFile
+            change.hasChangedFile || change.hasEnteredLostSecret
             ? "Saved \(subject) in \(invocation.configPath)."
             : "\(invocation.configPath) already has \(subject). To add another, give it a --name."
         printSentences([outcome] + change.notes)

@@ -7,6 +7,7 @@ import Delivery
 import Folders
 import Model
 import Repairs
+import Rules
 import Settings
 import Worker
 
@@ -35,6 +36,7 @@ struct RestorePlanText {
     var text: String {
         let lostEntries = plan.hasStayedStopped || hasOnlyBackup ? [] : files.survey.lostEntries
         let harm = [
+            section("rfmd will NOT START until you correct the configuration, because:", endedCampaigns),
             section("These will be MISSING, unless you first declare them as the backup does:", undeclaredFields),
             section("These will be MISSING:", losses), section("These may be missing:", doubts),
             section("Whatever people entered since the backup will be MISSING:", lostEntries),
@@ -115,6 +117,15 @@ struct RestorePlanText {
         return named + [
             "Since the backup: opt-outs, erasures, merges, \(orders), and all changes in the cockpit.",
             "All dead letters, and any warning about missed webhooks.",
+        ]
+    }
+
+    private var endedCampaigns: [String] {
+        let running = backup.shards.flatMap(\.version.playbooks).map(\.name)
+        let reasons = configuration.droppedCampaigns(restore.published) { running.contains($0.name) }
+        guard !reasons.isEmpty, backup.files.keys.contains(where: SavedConfiguration.owns) else { return reasons }
+        return reasons + [
+            "To use the backup's own configuration, restore it in an empty folder, with --config rfmd.yaml."
         ]
     }
 

@@ -26,6 +26,7 @@ package struct Addition {
         package let configuration: Configuration
         package let name: String
         package let hasChangedFile: Bool
+        package let hasEnteredLostSecret: Bool
         package let isPull: Bool
         /// The topic of the pull, if it is new.
         package let newPull: String?
@@ -88,7 +89,8 @@ package struct Addition {
         try change.commit()
         return Outcome(
             before: change.before, configuration: configuration, name: name, hasChangedFile: change.changesText,
-            isPull: source.pull != nil, newPull: source.pull.flatMap { $0.isNew ? $0.topic : nil }, notes: change.notes,
+            hasEnteredLostSecret: !change.lostSecrets.isEmpty, isPull: source.pull != nil,
+            newPull: source.pull.flatMap { $0.isNew ? $0.topic : nil }, notes: change.notes,
             instructions: instructions)
     }
 }

@@ -42,6 +42,8 @@ final class ConfigurationChange {
     private let path: String
     private let original: [UInt8]
     private var newSecrets: [(secret: Secret, value: String)] = []
+    /// The keys that named a missing file before this change.
+    private(set) var lostSecrets: [YAMLEditor.Path] = []
 
     var isForSource: Bool { request.destination == nil }
     var kind: String { request.kind }
@@ -215,6 +217,7 @@ final class ConfigurationChange {
     /// Makes the key name the secret's file, unless it has a value and the user has given no new one.
     func refer(to secret: Secret) throws {
         let (count, file) = (editor.count(at: secret.path), YAMLText.word(reference(to: secret)))
+        if isLost(secret) { lostSecrets.append(secret.path) }
         if count > 0 && !isGiven(secret) && !isLost(secret) || count == 1 && usesOwnFile(secret) { return }
         if count == 0 && original.contains(reference(to: secret).utf8) {
             throw Addition.Refusal(text: "another entry keeps its secret in \(file): choose another --name")
@@ -225,7 +228,12 @@ final class ConfigurationChange {
     /// Reads, generates or asks for the secret, if it needs a new value. Returns the secret if it was generated.
     func obtain(_ secret: Secret) throws -> String? {
         guard isGiven(secret) || lacks(secret) else { return nil }
-        let generated = isGiven(secret) ? nil : secret.generated
+        var generated = isGiven(secret) ? nil : secret.generated
+        // The other side still has the former secret, and would not accept a new one.
+        if generated != nil && lostSecrets.contains(secret.path) {
+            let question = "Do you still have \(secret.title)? A new one must also be entered at the other end."
+            if caller.confirms(question, suggestion: true) { generated = nil }
+        }
         let value = try generated ?? plainValue(of: secret) ?? caller.readSecret(secret.kind, title: secret.title)
         newSecrets.append((secret, value))
         return generated

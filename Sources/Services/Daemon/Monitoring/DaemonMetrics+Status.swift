@@ -107,7 +107,7 @@ extension DaemonMetrics {
         if areActionsPaused == true {
             let text =
                 holdsEverything
-                ? "actions are paused, and all other messages but alerts are held" : "actions are paused"
+                ? "actions are paused, and only alerts, erasures and withdrawals are sent" : "actions are paused"
             problems.append(HealthProblem(.actionsPaused, text, remedy: ActionPause.remedy))
         }
         if settings.lastReloadFailed {
