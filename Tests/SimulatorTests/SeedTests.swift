@@ -430,7 +430,7 @@ extension Mutation {
         case .undoneImportRead, .strangersOverlooked, .trimmedPastCopies, .damagedCopySealed: 25
         case .restoreNotCopied: 100
         case .firstFitNotAwaited: 25
-        case .reloadRefits: 60
+        case .reloadRefits: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }
     }
