@@ -26,7 +26,7 @@ package struct PullQuestion {
     }
 
     package func give(_ answer: PullAnswer) throws(TextFailure) {
-        if rename(openPath, path(of: answer)) == 0 { return }
+        if FileReplacement.rename(openPath, to: path(of: answer)) { return }
         throw TextFailure(text: "cannot rename \(openPath): \(String(cString: strerror(errno)))")
     }
 
