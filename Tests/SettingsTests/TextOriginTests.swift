@@ -50,7 +50,7 @@ import Testing
         }
         let guarded = [
             "Loader/DeferredSecret.swift", "Loader/SecretFile.swift", "Loader/SettingsLoader.swift",
-            "Sections/DataSettings.swift", "YAML/Environment.swift",
+            "YAML/Environment.swift",
         ]
         #expect(importers.sorted() == guarded)
     }
