@@ -99,10 +99,10 @@ extension TransportTests {
             try cockpit.stop()
 
             try loseFolder()
-            let dialogue = try restore(answering: "yes\nyes\n\nyes\n")
-            let questions = dialogue.matches(of: /Should the \w+ "(\w+)"/).map(\.1)
-            #expect(questions == ["mei", "leaked", "till"], "\(dialogue)")
-            #expect(dialogue.matches(of: /\S+ cockpit .*confirm.* (\w+)\n/).map(\.1) == ["leaked"], "\(dialogue)")
+            let dialogue = try restore(answering: "yes\n")
+            #expect(dialogue.matches(of: /\(yes\/no\)/).count == 1, "\(dialogue)")
+            let unconfirmed = dialogue.matches(of: /\S+ cockpit .*confirm.* (\w+)\n/).map(\.1)
+            #expect(unconfirmed == ["mei", "leaked", "till"], "\(dialogue)")
 
             try loseFolder()
             try rfmd("restore", backup, "--yes", "--keep-access")

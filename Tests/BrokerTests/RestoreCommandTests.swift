@@ -203,7 +203,7 @@ extension TransportTests {
             try shop.order("c")
             try shop.awaitOrders("b,2 c,1")
             let plan = try shop.rfmd("restore", shop.backup, "--dry-run")
-            #expect(plan.contains(/stay OFF.*\n  user "ann"\n  token "till"\n\n.*Stop every daemon/), "\(plan)")
+            #expect(plan.contains(/stay OFF.*\n  user "ann", token "till"\n\n.*Stop every daemon/), "\(plan)")
             try daemon.stop()
             let announced = try shop.announced()
 

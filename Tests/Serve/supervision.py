@@ -86,14 +86,14 @@ def test_the_receiver_starts_once_its_secret_is_private(shop: Shop) -> None:
     shop.check()
 
 
-def test_the_sender_starts_once_its_secret_exists(shop: Shop) -> None:
+def test_a_destination_waits_until_its_secret_exists(shop: Shop) -> None:
     (shop.folder / "key").rename(shop.folder / "elsewhere")
-    shop.settings["destinations"][0]["start"] = "earliest"
-    start_without(shop, "sender", str(shop.folder / "key"))
+    shop.start()
     shop.check_totals()
+    expect_words(shop.rfmd("status"), "the destination 'crm' waits for a secret", str(shop.folder / "key"))
+    expect(shop.crm.bodies, set())
     (shop.folder / "elsewhere").rename(shop.folder / "key")
     shop.rfmd("reload")
-    shop.await_ready()
     shop.check()
 
 
