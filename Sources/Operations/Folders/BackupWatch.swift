@@ -65,7 +65,8 @@ package final class BackupWatch: Sendable {
         let (findings, lookingSince) = state.withLock { $0 }
         let isSilent = lookingSince == since && TrustedClock.monotonic() - since >= Self.maxSilence
         let problem = problem(findings, isSilent: isSilent, makesBackups: makesBackups, now: now)
-        return Status(isScheduled: true, findings: findings, problems: [problem, findings?.otherShops].compactMap(\.self))
+        return Status(
+            isScheduled: true, findings: findings, problems: [problem, findings?.otherShops].compactMap(\.self))
     }
 
     /// Starts a look unless one is under way, and returns when it began.
