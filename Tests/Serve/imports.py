@@ -355,9 +355,9 @@ def test_an_address_that_is_declared_later(shop: Shop) -> None:
     shop.start()
     expect_words(send(shop, ORDERS), "does not declare them: email")
     shop.configure(attributes={"email": "contact"})
-    expect_words(send(shop, ORDERS), "has not loaded this configuration, so it drops email")
+    expect_words(send(shop, ORDERS), "that the running rfmd has accepted", "does not declare them: email")
     shop.rfmd("reload")
-    assert "has not loaded" not in send(shop, ORDERS)
+    assert "does not declare" not in send(shop, ORDERS)
     socket = shop.data / "cockpit.socket"
     shop.wait_for("the address", lambda: "cy@example.org" in request(socket, "/v1/customers/8")[1])
     check(shop, SHOP_TOTALS)
