@@ -49,6 +49,8 @@ extension Restore {
         try cluster.scan(topics.intake) { record, _ in
             if case .positions(let source, let offsets)? = record.intakeState { read[source] = offsets }
         }
+        // The restore deals with the relay topic itself.
+        read[topics.relay] = nil
         for (source, offsets) in read.sorted(by: { $0.key < $1.key }) where !options.sources.contains(source) {
             let start = try backup.sources[source]?.map(\.offset) ?? cluster.offsets(in: source, at: backup.time)
             if zip(offsets, start).contains(where: >) { return source }
