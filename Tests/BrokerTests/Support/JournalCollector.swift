@@ -33,7 +33,8 @@ final class JournalCollector: Sendable {
             nextOffsets[partition] = offset + 1
             if partition.topic == versionsTopic {
                 let key = String(decoding: record.key ?? [], as: UTF8.self)
-                if ["fit:", "refit:", "contacts:", "profiles:", "restore:"].contains(where: key.hasPrefix) { return }
+                let otherKinds = ["fit:", "refit:", "contacts:", "profiles:", "restore:", "shop:"]
+                if otherKinds.contains(where: key.hasPrefix) { return }
                 guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
                     return fail("\(partition), offset \(offset): invalid key '\(key)'")
                 }
