@@ -53,7 +53,6 @@ extension SourceWatch {
         for end in 1...Int64(100) { pulls.offer(mark(polledAt: end), of: "shop", after: end * 10, session: session) }
         #expect(pulls.take(readUpTo: ["shop": [9, 500]]).isEmpty)
         #expect(pulls.take(readUpTo: ["shop": [29]])["shop"]?.polledAt == 2)
-        #expect(pulls.adopted(of: "shop")?.polledAt == 2)
         #expect(pulls.latest(of: "shop")?.polledAt == 100)
         pulls.end()
         #expect(pulls.session == nil)

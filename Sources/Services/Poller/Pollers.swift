@@ -49,11 +49,10 @@ package final class Pollers: Sendable {
 
     package var problems: [HealthProblem] { activeStatuses.flatMap(\.problems) }
 
-    package var progress: [PullProgress] {
-        activeStatuses.map { status in
-            let polledAt = ports.exchange.adopted(of: status.topic)?.polledAt
-            return PullProgress(
-                topic: status.topic, ordersRead: status.ordersRead, polledAt: polledAt, tally: status.tally)
+    package func progress(_ intake: IntakeStatus?) -> [PullProgress] {
+        activeStatuses.map {
+            PullProgress(
+                topic: $0.topic, ordersRead: $0.ordersRead, polledAt: intake?.polledAt[$0.topic], tally: $0.tally)
         }
     }
 

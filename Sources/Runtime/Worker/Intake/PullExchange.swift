@@ -37,8 +37,6 @@ package final class PullExchange: Sendable {
         state.withLock { $0.offers[topic]?.last?.mark ?? $0.adopted[topic] }
     }
 
-    package func adopted(of topic: String) -> PullMark? { state.withLock { $0.adopted[topic] } }
-
     /// `endOffset` is that of the topic's first partition. An offer from another session is ignored.
     package func offer(_ mark: PullMark, of topic: String, after endOffset: Int64, session: Int) {
         state.withLock { state in

@@ -67,7 +67,8 @@ package final class HealthEndpoints: Sendable {
 
     package var status: ServiceStatus {
         // The progress is read first, so that the lag is not from before a history that has just ended.
-        let pulls = service.withLock { $0 }?.pollers.progress ?? []
+        let service = service.withLock { $0 }
+        let pulls = service?.pollers.progress(service?.intake?.status.intake) ?? []
         var status = metrics.status
         status.pulls = pulls
         return status
