@@ -80,6 +80,8 @@ def test_one_restore_its_secrets_and_one_resume(shop: Shop) -> None:
 def lose_the_disk_and_recover(shop: Shop, woo: PulledShop) -> None:
     woo.fill(30)
     woo.pull["every"] = f"{STEP}s"
+    staff = ["staff@example.org"]
+    shop.settings["cockpit"] |= {"lists": [{"name": "everybody", "mail": staff}], "report": {"mail": staff}}
     woo.configure(
         erasure=ERASURE, playbooks=[THANKS], attributes={"email": "contact", "marketing": "consent"}, partitions=2,
         backup={"folder": str(shop.folder / "backups")})
@@ -113,6 +115,8 @@ def lose_the_disk_and_recover(shop: Shop, woo: PulledShop) -> None:
     for _ in range(HOUR // STEP):
         woo.pass_time(STEP)
     expect([event["type"] for event in events(shop.crm) if "alert" not in event["type"]], [])
+    for command in "query --list everybody", "report":
+        expect_words(shop.rfmd(f"{command} --deliver", status=1), "nothing was delivered", "rfmd resume")
 
     opt_out(shop, REFUSING)
     shop.rfmd(f"erase {ERASED} --yes")

@@ -4,6 +4,7 @@
 import Config
 import Daemon
 import Folders
+import Hosting
 import Intake
 import Model
 import Offline
@@ -12,6 +13,7 @@ import Poller
 import Pull
 import Refits
 import Repairs
+import Reporting
 import Settings
 import TextIO
 import Threads
@@ -54,6 +56,15 @@ enum ResumeCommand {
         let (waits, actions) = try ending.run(pause, in: topic)
         printOut(
             "Dropped \(waits.counted("wait")) and \(actions.counted("unsent action")). rfmd sends messages again.\n")
+    }
+
+    /// Keeps a list or a report from going out during a hold, when it may still name people who have opted out or were
+    /// erased. It asks the daemon, because the commands that deliver them need no access to Kafka.
+    static func requireNoHold(_ settings: Settings) throws(TextFailure) {
+        let status = try? StatusBoard(hasAllServices: false).status(of: .daemon, at: settings.listen)
+        guard status?.problems.contains(ActionPause.holdProblem) == true else { return }
+        throw TextFailure(
+            text: "nothing was delivered, because messages are held after a restore: \(ActionPause.remedy)")
     }
 
     private static func answerPulls(_ text: String, _ configuration: Configuration, _ invocation: Invocation) throws {

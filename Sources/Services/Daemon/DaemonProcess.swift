@@ -406,4 +406,7 @@ extension ActionPause {
         "opt-outs and campaign entries from before the last recount, rebuild or restore may be lost"
     package static let remedy =
         "send or import your opt-outs again, repeat any lost erasures, and then run 'rfmd resume'"
+    /// What the health says while `holdsEverything` is true.
+    package static let holdProblem = HealthProblem(
+        .actionsPaused, "actions are paused, and only alerts, erasures and withdrawals are sent", remedy: remedy)
 }

@@ -52,7 +52,10 @@ enum QueryCommand {
             let configuration = try invocation.configuration(usesTopics: false)
             let list = try NamedList(invocation, configuration)
             list.fill(&parameters)
-            if invocation.flags.contains("deliver") { listToDeliver = list }
+            if invocation.flags.contains("deliver") {
+                try ResumeCommand.requireNoHold(configuration.settings)
+                listToDeliver = list
+            }
         }
         let runner = try self.makeRunner(invocation)
         var step = NextStep(

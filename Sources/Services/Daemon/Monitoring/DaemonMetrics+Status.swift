@@ -105,10 +105,8 @@ extension DaemonMetrics {
             problems.append(HealthProblem(.importAwaited, text, remedy: remedy))
         }
         if areActionsPaused == true {
-            let text =
-                holdsEverything
-                ? "actions are paused, and only alerts, erasures and withdrawals are sent" : "actions are paused"
-            problems.append(HealthProblem(.actionsPaused, text, remedy: ActionPause.remedy))
+            let pause = HealthProblem(.actionsPaused, "actions are paused", remedy: ActionPause.remedy)
+            problems.append(holdsEverything ? ActionPause.holdProblem : pause)
         }
         if settings.lastReloadFailed {
             let text = "the last reload was rejected and the previous configuration is still active"
