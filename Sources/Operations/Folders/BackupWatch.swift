@@ -1,11 +1,9 @@
 // Finds out for a running service whether the backups work. `backup.folder` may be a network share, on which every call
 // blocks while its server is away. So only a thread that can be abandoned touches it.
 import Disk
-import Glibc
 import Model
 import Reporting
 import Settings
-import Synchronization
 import Telemetry
 import Threads
 
@@ -41,11 +39,8 @@ package final class BackupWatch: Sendable {
     package let folder: BackupFolder
     private let stateFolder: String
     private let startedAt = TrustedClock.systemClocks().real
-    /// `lookingSince` is monotonic, and nil between two looks.
-    private let state = Mutex<(findings: Findings?, lookingSince: Int64?)>((nil, nil))
+    private let lookup = SlowLookup<Findings>("backup-watch", patience: 1_000)
 
-    /// A caller waits this long for a look, in ms, and then gets the findings of the one before.
-    private static let patience: Int64 = 1_000
     /// A disk that has been asleep responds within this time.
     private static let maxSilence: Int64 = 20_000
     private static let maxAgeHours: Int64 = 30
@@ -58,29 +53,11 @@ package final class BackupWatch: Sendable {
     /// `makesBackups` is false if a unit with another sandbox makes them, so that this process need not write there.
     package func status(makesBackups: Bool = false, now: Int64 = TrustedClock.systemClocks().real) -> Status {
         if folder.path == nil { return Status(isScheduled: false, findings: look(), problems: []) }
-        let since = startLooking()
-        while state.withLock(\.lookingSince) == since && TrustedClock.monotonic() - since < Self.patience {
-            usleep(500)
-        }
-        let (findings, lookingSince) = state.withLock { $0 }
-        let isSilent = lookingSince == since && TrustedClock.monotonic() - since >= Self.maxSilence
+        let (findings, pendingFor) = lookup.latest { [self] in look() }
+        let isSilent = pendingFor >= Self.maxSilence
         let problem = problem(findings, isSilent: isSilent, makesBackups: makesBackups, now: now)
         return Status(
             isScheduled: true, findings: findings, problems: [problem, findings?.otherShops].compactMap(\.self))
-    }
-
-    /// Starts a look unless one is under way, and returns when it began.
-    private func startLooking() -> Int64 {
-        state.withLock { state in
-            if let since = state.lookingSince { return since }
-            let now = TrustedClock.monotonic()
-            state.lookingSince = now
-            SystemThread.detached("backup-watch") { [self] in
-                let findings = look()
-                self.state.withLock { $0 = (findings, nil) }
-            }
-            return now
-        }
     }
 
     private func look() -> Findings {

@@ -1,6 +1,5 @@
 // Asks the other services how they are, and keeps the daemon's pace and lag of the last hour for the Operations view.
 import Config
-import Glibc
 import Hosting
 import Model
 import Reporting
@@ -16,13 +15,11 @@ final class ShopMonitor: Sendable {
         /// The daemon's record count at the previous sample.
         var records: Double?
         var sampledAt: Int64 = .min / 2
-        /// The result of the latest look for `hasProblem`, and when that began. It is nil while one is under way.
-        var hasProblem = false
-        var lookedAt: Int64? = .min / 2
     }
 
     private let board: StatusBoard
     private let state: Mutex<State>
+    private let problemLookup = SlowLookup<Bool>("health", patience: 200, maxAge: 3_000)
     private static let sampleIntervalMilliseconds: Int64 = 60_000
 
     init(_ board: StatusBoard, _ settings: Settings) {
@@ -39,21 +36,7 @@ final class ShopMonitor: Sendable {
     }
 
     /// Every open page asks this every few seconds, so it waits only briefly for a service that does not respond.
-    var hasProblem: Bool {
-        let now = TrustedClock.monotonic()
-        let isDue = state.withLock { state in
-            guard let lookedAt = state.lookedAt, now - lookedAt >= 3_000 else { return false }
-            state.lookedAt = nil
-            return true
-        }
-        guard isDue else { return state.withLock(\.hasProblem) }
-        SystemThread.detached("health") { [self] in
-            let hasProblem = !health.problems.isEmpty
-            state.withLock { ($0.hasProblem, $0.lookedAt) = (hasProblem, now) }
-        }
-        while state.withLock(\.lookedAt) == nil && TrustedClock.monotonic() - now < 200 { usleep(500) }
-        return state.withLock(\.hasProblem)
-    }
+    var hasProblem: Bool { problemLookup.latest { [self] in !health.problems.isEmpty }.value ?? false }
 
     var destinations: Result<String, TextFailure>? { board.destinations(state.withLock(\.settings)) }
 
