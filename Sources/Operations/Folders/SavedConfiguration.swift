@@ -34,8 +34,7 @@ package struct SavedConfiguration {
 
     /// Makes this process load the backup's configuration from `path`, without writing it. Returns nil if the backup has
     /// none. Anybody may have made the file, so its paths are confined here, and not when it is made.
-    /// `socket` returns another place for the cockpit's socket if the folder's path is too long for it.
-    package init?(in backup: BackupReader, for path: String, socket: (_ folder: String) -> String?) throws {
+    package init?(in backup: BackupReader, for path: String) throws {
         var files: [String: [UInt8]] = [:]
         while let section = try backup.next() {
             guard case .file(let name) = section, Self.owns(name) else { continue }
@@ -57,7 +56,9 @@ package struct SavedConfiguration {
         guard settings.hasMovableFolder else { return nil }
         (portable, self.path) = (try PortableConfiguration(settings, isConfined: true), path)
         var editor = YAMLEditor(Array(portable.text.utf8))
-        if let socket = socket(folder) { editor.set(["cockpit", "socket"], to: socket) }
+        if let socket = SocketPath.replacing("\(folder)/\(editor.scalar(at: ["data"]) ?? "")/cockpit.socket") {
+            editor.set(["cockpit", "socket"], to: socket)
+        }
         self.text = String(decoding: editor.bytes, as: UTF8.self)
         ConfigurationFiles(
             path: path, location: location, text: editor.bytes, formats: portable.formats.mapValues { Array($0.utf8) }

@@ -144,9 +144,7 @@ extension Invocation {
         let path = value("config") ?? (findsShop ? configPath : NewConfigurationFile.defaultName)
         var status = stat()
         guard lstat(path, &status) != 0, errno == ENOENT else { return nil }
-        let saved = try SavedConfiguration(in: open(), for: path) { folder in
-            "\(folder)/rfmd-data/cockpit.socket".utf8.count > StatePaths.maxSocketBytes ? StatePaths.shortSocket() : nil
-        }
+        let saved = try SavedConfiguration(in: open(), for: path)
         if saved != nil { (values["config"], repeated["config"]) = (path, [path]) }
         return saved
     }

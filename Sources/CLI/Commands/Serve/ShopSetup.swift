@@ -1,5 +1,6 @@
 // Writes the configuration with which `rfmd serve` starts in a new folder.
 import Config
+import Folders
 import Glibc
 import HTTPServer
 import Import
@@ -102,9 +103,7 @@ struct ShopSetup {
             "  uploads: true   # managers may upload exports of orders (docs/orders/files.md)",
             "  alerts: true    # destinations that list 'alerts' hear of problems (docs/operate/monitor.md)",
         ]
-        if "\(stem)-data/cockpit.socket".utf8.count > StatePaths.maxSocketBytes {
-            lines += ["  socket: \(StatePaths.shortSocket())"]
-        }
+        if let socket = SocketPath.replacing("\(stem)-data/cockpit.socket") { lines += ["  socket: \(socket)"] }
         lines += ["", "# 'rfmd status' and Prometheus ask here.", "http: { listen: \(address(0)) }"]
         if firstPort != Self.defaultPort {
             lines += [

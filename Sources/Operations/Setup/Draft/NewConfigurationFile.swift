@@ -1,8 +1,10 @@
 // The file that `rfmd init` creates, and the paths next to it where rfmd will keep its state.
 import Disk
+import Folders
 import Glibc
 import Model
 import Processes
+import Settings
 import TextIO
 
 package struct StatePaths {
@@ -12,8 +14,6 @@ package struct StatePaths {
     let cockpit: String
     let deliver: String
     let socket: String
-    /// The longest path that fits in a Unix socket address, in bytes.
-    package static let maxSocketBytes = 107
 
     /// `folder` is the absolute path of the folder that contains the configuration file, and `name` is the file's name.
     /// Returns nil for the systemd service's folder, where the default paths apply.
@@ -25,19 +25,12 @@ package struct StatePaths {
         // folders.
         (snapshots, cockpit, deliver) = ("\(stem)-snapshots", "\(stem)-cockpit", "\(stem)-deliver")
         let adjacentSocket = "\(cockpit).socket"
-        socket =
-            adjacentSocket.utf8.count <= StatePaths.maxSocketBytes
-            ? adjacentSocket : StatePaths.shortSocket()
+        socket = SocketPath.replacing(adjacentSocket) ?? adjacentSocket
     }
 
     package static func stem(folder: String, name: String) -> String {
         (folder.hasSuffix("/") ? folder : folder + "/")
             + name[..<(name.dropFirst().lastIndex(of: ".") ?? name.endIndex)]
-    }
-
-    /// A new path for a socket whose own folder has too long a name.
-    package static func shortSocket() -> String {
-        "/tmp/rfmd-cockpit-\(String(UInt64.random(in: 0...UInt64.max), radix: 16)).socket"
     }
 }
 
@@ -73,8 +66,8 @@ package struct NewConfigurationFile {
 
     /// Splits a path after its last slash.
     package static func split(_ path: String) -> (folder: String, name: String) {
-        guard let slash = path.lastIndex(of: "/") else { return ("./", path) }
-        return (String(path[...slash]), String(path[slash...].dropFirst()))
+        let folder = ConfigurationFiles.folder(of: path)
+        return (folder.isEmpty ? "./" : folder, String(path.dropFirst(folder.count)))
     }
 
     /// Creates the file. It fails if another process has created it since the check.
