@@ -64,7 +64,7 @@ import Webhooks
             try add("source", kind, isIssued ? "--secret-file=-" : "--name=\(kind)", input: "whsec_issued\n")
             let (first, configuration) = (try text(), try Configuration.load(path))
             #expect(configuration.settings.inputs.count == 2, "\(kind)")
-            let routes = try configuration.receiveRoutes().map(\.path)
+            let routes = try configuration.receiveRoutes(mayWait: false).routes.map(\.path)
             #expect(routes == (ReceiveRoute.Kind(rawValue: kind) == nil ? [] : ["/\(kind)"]))
             #expect(first.matches(of: /#.*/).map(\.0) == start.matches(of: /#.*/).map(\.0), "\(kind)")
             #expect(
@@ -191,7 +191,10 @@ import Webhooks
         let input =
             "{ topic: webhooks.fr, format: woocommerce, shop: fr, prefix: fr-, trashed_orders: remove, free_orders: skip }"
         #expect(try text().contains(input) && text("rfmd-fr.secret") != text("rfmd-woocommerce.secret"))
-        #expect(try Configuration.load(path).receiveRoutes().map(\.topic) == ["webhooks.woocommerce", "webhooks.fr"])
+        #expect(
+            try Configuration.load(path).receiveRoutes(mayWait: false).routes.map(\.topic) == [
+                "webhooks.woocommerce", "webhooks.fr",
+            ])
         #expect(try add("source", "segment", "--name", "fr", status: 64).contains("belongs to another source"))
     }
 

@@ -70,7 +70,9 @@ import Worker
             FileManager.default.createFile(
                 atPath: folder.url("shop-\(format).secret").path, contents: Data("whsec_0123456789abcdef\n".utf8),
                 attributes: [.posixPermissions: 0o600]))
-        let routes = try configuration.receiveRoutes().map { [$0.path, $0.topic, $0.kind.rawValue] }
+        let routes = try configuration.receiveRoutes(mayWait: false).routes.map {
+            [$0.path, $0.topic, $0.kind.rawValue]
+        }
         #expect(routes == [["/\(format)", "hooks", format]])
     }
     #endif

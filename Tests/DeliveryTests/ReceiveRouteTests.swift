@@ -34,7 +34,8 @@ import Webhooks
     private func route(_ kind: ReceiveRoute.Kind, secrets: String = secret, input: String = "intake: true") throws
         -> ReceiveRoute
     {
-        try load("path: /a, topic: t, kind: \(kind), secrets: [\(secrets)]", input: input).receiveRoutes()[0]
+        try load("path: /a, topic: t, kind: \(kind), secrets: [\(secrets)]", input: input).receiveRoutes(mayWait: false)
+            .routes[0]
     }
 
     /// Returns each record's value and headers, or "ping", or the reason for the refusal.
@@ -182,7 +183,7 @@ import Webhooks
     func aMistakeIsExplainedWithoutTheSecret(right: String, wrong: String, message: String) throws {
         let route = "path: /a, topic: t, kind: shopify, secrets: hunter2".replacing(right, with: wrong)
         let error = try #require(throws: SettingsProblems.self) {
-            try load(route, input: "format: shopify".replacing(right, with: wrong)).receiveRoutes()
+            try load(route, input: "format: shopify".replacing(right, with: wrong)).receiveRoutes(mayWait: false).routes
         }
         let text = error.problems.map(\.description).joined()
         #expect(text.contains(message) && !text.contains("hunter2"), "\(text)")

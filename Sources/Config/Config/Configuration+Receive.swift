@@ -19,10 +19,8 @@ extension Configuration {
         }
     }
 
-    /// Returns the routes with their secrets.
-    package func receiveRoutes() throws(SettingsProblems) -> [ReceiveRoute] { try receiveRoutes(mayWait: false).routes }
-
-    /// With `mayWait`, a secret that cannot be read is no error. `waiting` has the paths of such routes.
+    /// Returns the routes with their secrets. With `mayWait`, a secret that cannot be read is no error, and `waiting` has
+    /// the paths of such routes.
     package func receiveRoutes(mayWait: Bool) throws(SettingsProblems) -> (
         routes: [ReceiveRoute], waiting: [String: MissingSecret]
     ) {

@@ -14,11 +14,13 @@ package struct ShopID {
     private let topic: String
     private let copy: NoteFile
     private let snapshots: String
+    private let hasBackupFolder: Bool
 
     package init(_ configuration: Configuration, _ client: any Brokers) {
         (self.client, topic) = (client, configuration.outputs.versions)
         copy = BackupFolder(configuration.settings).shopID
         snapshots = configuration.settings.snapshots.folder.value
+        hasBackupFolder = configuration.settings.backup.folder != nil
     }
 
     /// Returns the id, and renews the copy. If the topic is lost, the copy counts. A shop from before 0.7.0 has neither,
@@ -29,13 +31,13 @@ package struct ShopID {
         return id
     }
 
-    /// Gives a new shop its id, and renews the copy of any other. Call it before the workers start.
+    /// Gives a new shop its id, and renews the copy of any other that rotates backups. Call it before the workers start.
     package func establish() throws(TransportFailure) {
         let reader = try client.reader("shop-id")
         defer { reader.close() }
         let isNew = try reader.range(of: TopicPartition(topic: topic, partition: 0)).end == 0
         guard isNew else {
-            _ = try read()
+            if hasBackupFolder { _ = try read() }
             return
         }
         // A shop that has lost only the topic continues from its snapshots.

@@ -45,10 +45,7 @@ extension Restore {
     /// Returns an input that the intake has read since the backup, and that nothing would read again. The backup need
     /// not know it, because it may have been added and removed in between.
     private func removedInputWithLiveRecords() throws -> String? {
-        var read: [String: [Int64]] = [:]
-        try cluster.scan(topics.intake) { record, _ in
-            if case .positions(let source, let offsets)? = record.intakeState { read[source] = offsets }
-        }
+        var read = try cluster.intakePositions(topics)
         // The restore deals with the relay topic itself.
         read[topics.relay] = nil
         for (source, offsets) in read.sorted(by: { $0.key < $1.key }) where !options.sources.contains(source) {
@@ -72,6 +69,15 @@ extension Restore {
 }
 
 extension RestoreCluster {
+    /// Returns how far the intake has read the partitions of each source.
+    fileprivate func intakePositions(_ names: OutputTopics) throws -> [String: [Int64]] {
+        var positions: [String: [Int64]] = [:]
+        try scan(names.intake) { record, _ in
+            if case .positions(let source, let offsets)? = record.intakeState { positions[source] = offsets }
+        }
+        return positions
+    }
+
     /// An import's opt-outs stay only if they have reached the contact ledger. After an interrupted undo, which has
     /// checked that, the topics that show it may be empty.
     package func hasAppliedImports(_ names: OutputTopics) throws -> Bool {
@@ -79,11 +85,7 @@ extension RestoreCluster {
             let partition = TopicPartition(topic: topic, partition: index)
             return try first(in: partition, from: offset, where: { $0.has(header: header) }) != nil
         }
-        var position: Int64?
-        try scan(names.intake) { record, _ in
-            guard case .positions(let source, let offsets)? = record.intakeState else { return }
-            if source == names.requests { position = offsets.first }
-        }
+        let position = try intakePositions(names)[names.requests]?.first
         if let position, try holds(SourceRecord.importHeader, names.requests, 0, from: position) { return false }
         var next: [Int32: Int64] = [:]
         try scan(names.journal) { record, shard in
