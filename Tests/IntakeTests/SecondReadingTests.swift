@@ -180,6 +180,21 @@ private struct Input {
         #expect(try read(inputs) == ["a 4"])
     }
 
+    /// The merge is dated before the erasure of `c`. So it erases `b`, and with it `a` again, with the cutoff of `c`.
+    @Test(arguments: [[], ["shop"]]) func aLaterErasureWithTheSameCutoffCoversWhatTheFirstKept(kept: [String]) throws {
+        var link = Input("purchase", "b", at: 4, placed: 8)
+        link.json = link.json.dropLast() + #","also":["a"]}"#
+        var merge = Input("merge", "b", at: 3)
+        merge.json = merge.json.dropLast() + #","into":"c"}"#
+        let inputs = [
+            Input("erase", "c", at: 5), Input("erase", "a", at: 5), Input("purchase", "a", at: 4, placed: 7), link,
+            merge,
+        ]
+        #expect(try read(inputs).suffix(2) == ["b erase", "a erase"])
+        erased.keepOffsets(in: kept)
+        #expect(try read(inputs) == [])
+    }
+
     @Test(arguments: [[], ["shop"]]) func onlyAMoveBeforeTheFirstErasureTakesTheOrder(kept: [String]) throws {
         let inputs = [
             Input("order", "b", at: 1), Input("order", "c", at: 2), Input("order", "a", at: 12, placed: 1),

@@ -114,6 +114,11 @@ import Testing
         #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// An id returns, and is erased again with the same cutoff. Then the cluster is lost.
+    @Test func anIDThatWasErasedTwiceStaysErased() {
+        #expect(Simulation.run(17_869_965_963_949).violations.isEmpty)
+    }
+
     /// In the first seed, a merge brings a playbook entry from before the survivor's erasure. In the second, a ladder
     /// that the restore's rules lacked returns during the catch-up. In the third, a rejected erasure is read again. In
     /// the fourth, a shard announces its past again before a restore, which must still announce an erasure. The

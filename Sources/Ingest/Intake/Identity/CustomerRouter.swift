@@ -368,7 +368,7 @@ package final class CustomerRouter {
             return precedes(erasure) && (hasOffsets || time < erasure.returnedAt ?? .max)
         }
         // Only its offset shows that such a record followed the erasure, so that is noted before a move changes it.
-        let coverage = Digest(of: Array("\(erasure.cutoff) \(position.timestamp) \(time)".utf8))
+        let coverage = erasure.note(ofEventAt: position.timestamp, dated: time)
         if !hasOffsets { return erased.declined[coverage] == nil }
         if precedes(erasure) { return true }
         decline(coverage, nil)
@@ -469,7 +469,7 @@ package final class CustomerRouter {
                 record.announcesUnknown = earlier == nil || earlier?.returnedAt != nil
                 let new = ErasedList.Erasure(
                     cutoff: cutoff, erasedAt: now, count: (earlier?.count ?? 0) + 1, offsets: offsets,
-                    latestRead: latestRead.map { max($0, cutoff) })
+                    latestRead: latestRead.map { max($0, cutoff) }, earlierNotes: erased.declined.count)
                 var erasure = record.announcesUnknown ? new : earlier ?? new
                 erasure.cutoff = max(cutoff, earlier?.cutoff ?? .min)
                 if erasure != earlier { changes.erasedRecords += erased.set(erasure, for: id) }

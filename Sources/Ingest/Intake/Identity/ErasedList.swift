@@ -23,6 +23,9 @@ package struct ErasedList: Sendable {
         /// The same two marks, as of the record with which the id returned.
         var offsetsAtReturn: [String: [Int64]] = [:]
         var latestReadAtReturn: Int64?
+        /// How many `declined` notes there were at the erasure. Two erasures may have the same cutoff, and this keeps
+        /// a note about the earlier one from counting for the later one.
+        var earlierNotes = 0
 
         /// The erasure, extended to all that was read before the id returned. It is nil if no such moment is known.
         var untilReturn: Erasure? {
@@ -45,6 +48,12 @@ package struct ErasedList: Sendable {
             timestamp > CivilTime.millisecondsPerDay && timestamp <= latestRead ?? .min
         }
 
+        /// Identifies the note that this erasure does not cover the event with this Kafka timestamp and this date.
+        func note(ofEventAt timestamp: Int64, dated time: Int64) -> Digest {
+            let suffix = earlierNotes == 0 ? "" : " \(earlierNotes)"
+            return Digest(of: Array("\(cutoff) \(timestamp) \(time)\(suffix)".utf8))
+        }
+
         /// All stored data and output events for the id must be deleted up to this time. There is no limit unless the
         /// customer has returned. This time can be later than `cutoff`, because the erasure may have been carried out
         /// long after the cutoff.
@@ -61,6 +70,7 @@ package struct ErasedList: Sendable {
         fileprivate func record(_ digest: Digest) -> Record {
             var words = [cutoff, erasedAt, returnedAt].compactMap { $0?.description }
             if count != 1 { words.append("#=\(count)") }
+            if earlierNotes != 0 { words.append("!=\(earlierNotes)") }
             if let latestRead { words.append("@=\(latestRead)") }
             if let latestReadAtReturn { words.append(">@=\(latestReadAtReturn)") }
             for (prefix, sources) in [("", offsets), (">", offsetsAtReturn)] {
@@ -140,6 +150,7 @@ package struct ErasedList: Sendable {
             }
         }
         erasure.count = Int(UInt16(clamping: erasure.offsets.removeValue(forKey: "#")?.first ?? 1))
+        erasure.earlierNotes = Int(erasure.offsets.removeValue(forKey: "!")?.first ?? 0)
         erasure.latestRead = erasure.offsets.removeValue(forKey: "@")?.first
         erasure.latestReadAtReturn = erasure.offsetsAtReturn.removeValue(forKey: "@")?.first
         erasures[digest] = erasure
