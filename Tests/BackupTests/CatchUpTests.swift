@@ -187,6 +187,19 @@ import Testing
         #expect(shop.subscriber.view.keys.sorted() == ["bob"] && shop.subscriber.problems == [])
     }
 
+    /// The first reading gave Bob the state of Ann. The second merges him into Cyd before that state has arrived.
+    @Test func anIDThatIsMergedWhileItWaitsForAStateEndsItsEpisodes() throws {
+        let shop = try CatchUpShop()
+        shop.backUp()
+        let steps: [CatchUpShop.Step] = [.order("ann"), .leave("ann", into: "bob")]
+        for step in steps + [.join("bob")] { shop.run(step, on: 1) }
+        #expect(shop.subscriber.view["bob"]?["fresh"] == "")
+        try shop.restore(on: 2)
+        for step in steps + [.leave("bob", into: "cyd"), .join("cyd")] { shop.run(step, on: 1) }
+        shop.endCatchUp(on: 2)
+        #expect(shop.subscriber.view["bob"] == nil && shop.subscriber.problems == [])
+    }
+
     /// The first restore lacks the merge, so that subscribers get Ann back. The second has it.
     @Test func aMergeThatWasUndoneIsAnnouncedAgain() throws {
         let shop = try shop(backup: 7, failure: 7)

@@ -119,6 +119,12 @@ import Testing
         #expect(Simulation.run(17_869_965_963_949).violations.isEmpty)
     }
 
+    /// During the catch-up, an id is merged while it waits for another's state. It has a tag, or a pending downgrade.
+    @Test(arguments: [17_869_965_960_096, 17_869_965_960_791] as [UInt64])
+    func aChainOfMergesLeavesNothingOpen(seed: UInt64) {
+        #expect(Simulation.run(seed).violations.isEmpty)
+    }
+
     /// In the first seed, a merge brings a playbook entry from before the survivor's erasure. In the second, a ladder
     /// that the restore's rules lacked returns during the catch-up. In the third, a rejected erasure is read again. In
     /// the fourth, a shard announces its past again before a restore, which must still announce an erasure. The

@@ -61,13 +61,14 @@ extension Engine {
         {
             catchUp[key].removeAll { $0.kind == .customerMerged }
         }
-        recreateIfAnnounced(id)
+        // An id that still waits for another's state will never get it, so this is the last chance to end its episodes.
+        recreateIfAnnounced(id, evenIfSuspended: rules.edition >= .fifth)
     }
 
-    private func recreateIfAnnounced(_ id: UnsafeRawBufferPointer) {
+    private func recreateIfAnnounced(_ id: UnsafeRawBufferPointer, evenIfSuspended: Bool = false) {
         guard let catchUp, table.find(id, hash: table.hash(id)) == nil,
             case let known = catchUp[catchUp.key(id)], known.departure == nil, table.count < limits.customers,
-            suspensions[Array(id)] == nil,
+            evenIfSuspended || suspensions[Array(id)] == nil,
             let first = known.first(where: {
                 $0.kind.subject != nil || catchUp.undoesImports && $0.kind == .trialEntered
             })
