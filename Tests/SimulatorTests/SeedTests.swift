@@ -119,7 +119,8 @@ import Testing
         #expect(Simulation.run(17_869_965_963_949).violations.isEmpty)
     }
 
-    /// During the catch-up, an id is merged while it waits for another's state. It has a tag, or a pending downgrade.
+    /// During the catch-up, an id is merged while it waits for another's state. In the first seed it has a tag. In the
+    /// second it has a pending downgrade on a ladder that the new rules lack.
     @Test(arguments: [17_869_965_960_096, 17_869_965_960_791] as [UInt64])
     func aChainOfMergesLeavesNothingOpen(seed: UInt64) {
         #expect(Simulation.run(seed).violations.isEmpty)

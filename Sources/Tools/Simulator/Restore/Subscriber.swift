@@ -121,9 +121,10 @@ struct Subscriber {
         case "trial.skipped": return nil
         case "customer.merged":
             views[id] = views[id]?.filter { !$0.key.hasPrefix("ladder") }
-            // Rules that remove a grace period do not withdraw its downgrades (docs/events/subscribe.md).
-            for ladder in ladders[event["rules_version", default: ""]] ?? [] where ladder.grace == 0 {
-                views[id]?["downgrade \(ladder.name)"] = nil
+            // Rules that remove a ladder or its grace period do not withdraw its downgrades (docs/events/subscribe.md).
+            if let current = ladders[event["rules_version", default: ""]] {
+                let withdrawable = current.filter { $0.grace > 0 }.map { "downgrade \($0.name)" }
+                views[id] = views[id]?.filter { !$0.key.hasPrefix("downgrade") || withdrawable.contains($0.key) }
             }
             // The simulated recount does not request a merge again whose record was deleted.
             return once("into").flatMap { exemptions.recounted.contains(id) ? nil : $0 }
