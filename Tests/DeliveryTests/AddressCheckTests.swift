@@ -8,6 +8,20 @@ import Testing
     }
 
     @Test(arguments: [
+        "127.0.0.1", "0x7f000001", "::1", "10.1.2.3", "172.31.0.1", "192.168.0.1", "100.64.0.1", "fd00::1", "fe80::1",
+        "169.254.169.254", "0.0.0.0", "::ffff:10.1.2.3", "64:ff9b::10.1.2.3", "2002:a01:203::", "198.18.0.1",
+        "240.0.0.1",
+    ])
+    func theseAddressesAreNotPublic(text: String) throws {
+        #expect(!AddressCheck.isPublic(try #require(AddressCheck.address(text))))
+    }
+
+    @Test(arguments: ["172.32.0.1", "8.8.8.8", "2606:4700::1111", "::ffff:8.8.8.8", "64:ff9b::8.8.8.8"])
+    func theseAddressesArePublic(text: String) throws {
+        #expect(AddressCheck.isPublic(try #require(AddressCheck.address(text))))
+    }
+
+    @Test(arguments: [
         "169.254.0.0", "169.254.169.254", "169.254.255.255", "fe80::1", "febf::1", "::ffff:169.254.169.254",
         "::169.254.169.254", "64:ff9b::169.254.169.254", "64:ff9b:1::169.254.169.254", "fd00:ec2::254",
         "100.100.100.200", "::ffff:100.100.100.200", "64:ff9b::100.100.100.200", "224.0.0.1", "239.255.255.255",

@@ -18,6 +18,26 @@ import Testing
     }
 
     @Test(arguments: [
+        (
+            "# top\na:\n  b:   # list\n    - x\n    - y   # its own\n    - z\nc: 1\n", "a.b.1",
+            "# top\na:\n  b:   # list\n    - x\n    - z\nc: 1\n"
+        ),
+        ("a:\n- k: x\n  l: y\n# other\n- k: z\n", "a.0", "a:\n# other\n- k: z\n"),
+        ("a:\n  -\n    k: x\n  - k: z\n", "a.0", "a:\n  - k: z\n"),
+        ("a: [x, { k: y }, z]  # note\n", "a.1", "a: [x, z]  # note\n"),
+        ("a: [x, y]\n", "a.1", "a: [x]\n"),
+        ("a: [\n  x,   # first\n  y\n]\n", "a.1", "a: [\n  x,   # first\n  \n]\n"),
+        ("a: { k: 1, l: 2 }\n", "a.k", "a: { l: 2 }\n"),
+        ("a:\n  k: 1   # stays\n  l: { m: 2 }\nc: 1", "a.l", "a:\n  k: 1   # stays\nc: 1"),
+        ("c: 1\n# list\na:\n  - { k: x }\n", "a.0", "c: 1\n# list\n"),
+        ("c: 1\na: { k: x, l: y }\n", "a.0", "c: 1\n"),
+        ("c: 1\n", "a.k", "c: 1\n"),
+    ])
+    func removingLeavesTheRestAsItIs(before: String, path: String, after: String) {
+        check(before, after) { $0.remove(path.split(separator: ".").map(String.init)) }
+    }
+
+    @Test(arguments: [
         ("a:\n  b:\n    - x   # note\n\n# next\nc: 1\n", "a:\n  b:\n    - x   # note\n    - new\n\n# next\nc: 1\n"),
         ("a:\n  b:\n  - k: x\n    # l: y\n  # other\n", "a:\n  b:\n  - k: x\n    # l: y\n  - new\n  # other\n"),
         ("a:\n b:\n  -\n    k: x", "a:\n b:\n  -\n    k: x\n  - new"),

@@ -98,7 +98,7 @@ extension Configuration {
         }
     }
 
-    private var cockpitLink: String {
+    package var cockpitLink: String {
         if let url = settings.deliver.cockpitURL { return url.value }
         // A browser cannot open a wildcard address.
         let listen = settings.cockpit.listen.value
@@ -107,7 +107,7 @@ extension Configuration {
     }
 
     /// Where the relative path of a secret starts.
-    var secretsFolder: String {
+    package var secretsFolder: String {
         settings.hasMovableFolder ? ConfigurationFiles.folder(of: settings.files.location ?? "") : ""
     }
 
@@ -171,6 +171,7 @@ extension Configuration {
         destination.concurrency = written.concurrency
         destination.timeout = written.timeout ?? destination.timeout
         destination.certificates = written.certificates?.value
+        destination.requiresPublicAddress = written.isFromBrowser && !settings.cockpit.allowsPrivateAddresses
         destination.queueLimit = written.queueLimit ?? destination.queueLimit
         destination.startsAtEarliest = written.startsAtEarliest
         if written.kind == .postgres {

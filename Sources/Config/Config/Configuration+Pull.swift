@@ -121,7 +121,9 @@ extension Configuration {
         checkCertificates(shop.certificates, &problems)
         guard let key, let secret, let url = WooCommerceAPI.address(shop.url.value) else { return nil }
         let api = WooCommerceAPI(
-            url: url, key: key, secret: secret, certificates: shop.certificates?.value, cancellation: cancellation)
+            url: url, key: key, secret: secret, certificates: shop.certificates?.value,
+            requiresPublicAddress: shop.isFromBrowser && !settings.cockpit.allowsPrivateAddresses,
+            cancellation: cancellation)
         return WooCommerceSource(api, currency: settings.money.currency.value)
     }
 

@@ -43,6 +43,7 @@ struct ReloadRule: Sendable {
         "preset", "ladders", "warnings", "attributes", "dimensions", "actions", "tags", "playbooks", "contact",
         "campaigns", "scores", "fit", "activity", "time", "money", "limits", "visitors", "backup", "outputs.profiles",
         "destinations", "deliver.cockpit_url", "receive.routes", "cockpit.lists", "cockpit.report", "pull", "heartbeat",
+        "cockpit.private_addresses",
     ]
 
     static let table: [ReloadRule] = reloadedKeys.map { ReloadRule(key: $0, need: .reload) } + startupKeys
@@ -85,6 +86,7 @@ struct ReloadRule: Sendable {
         restart("cockpit.customer_link", [.cockpit]) { $0.settings.cockpit.customerLink?.value },
         restart("cockpit.follow_up", [.cockpit]) { $0.settings.cockpit.followUp?.value },
         restart("cockpit.history", [.cockpit]) { [$0.settings.cockpit.historyDays, $0.settings.cockpit.historyBytes] },
+        restart("cockpit.rights", [.cockpit]) { $0.settings.offersRights },
         restart("cockpit.ticks", [.cockpit]) { $0.settings.cockpit.acceptsFollowUpMarks },
         restart("cockpit.alerts (turning them off)", [.cockpit], when: { $0.turnsAlertsOff }),
 

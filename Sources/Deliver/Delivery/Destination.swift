@@ -76,6 +76,7 @@ package struct Destination: Sendable, Equatable {
     package var timeout: Int64 = 20_000
     /// A file of CA certificates that replaces the system's.
     package var certificates: String?
+    package var requiresPublicAddress = false
     package var proxy: Secret?
     /// Reading pauses once this many messages are stored. The remaining events wait in Kafka.
     package var queueLimit = 100_000

@@ -36,6 +36,7 @@ package struct PullFailure: Error, Equatable, Sendable {
     package var retryAfter: Int64?
     /// Whether one order, or the number of orders in the request, may be the cause.
     package var mayConcernOneOrder = false
+    package var isKeyRefused = false
     /// The answers with which a person can let the pull continue. If there are any, the failure is a question.
     package var answers: [PullAnswer] = []
 

@@ -13,6 +13,17 @@ package enum AddressCheck {
         }
     }
 
+    /// Why an address that was entered in a browser is blocked.
+    package static let notPublic =
+        "an address from the cockpit must be public and begin with https://, unless cockpit.private_addresses is set"
+
+    /// Whether the address belongs to the internet, and not to a network that this machine may be trusted in.
+    package static func isPublic(_ address: [UInt8]) -> Bool {
+        if (translated + [mapped]).contains(where: { $0.contains(address) }) { return isPublic(address.suffix(4)) }
+        guard case .global = scope(of: address) else { return false }
+        return !reserved.contains { $0.contains(address) }
+    }
+
     /// Returns the bytes of an IPv4 or IPv6 address, or nil if the text is something else. Like a resolver, it also
     /// accepts IPv4 addresses written as a single number or in hexadecimal.
     package static func address(_ text: String) -> [UInt8]? {
@@ -63,6 +74,13 @@ package enum AddressCheck {
     private static let mapped = Network("::ffff:0:0", 96)
     /// IPv4-compatible and NAT64 addresses are routed through a gateway to the IPv4 address in their last four bytes.
     private static let translated = [Network("::", 96), Network("64:ff9b::", 96), Network("64:ff9b:1::", 48)]
+
+    /// The internet does not route these, or a tunnel leads from them to any IPv4 address (IANA's special-purpose
+    /// registries).
+    private static let reserved = [
+        Network("192.0.0.0", 24), Network("198.18.0.0", 15), Network("240.0.0.0", 4), Network("fec0::", 10),
+        Network("2001::", 32), Network("2002::", 16),
+    ]
 
     private static func scope(of address: [UInt8]) -> Scope {
         if let match = scopes.first(where: { $0.network.contains(address) }) { return match.scope }

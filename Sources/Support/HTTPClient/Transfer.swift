@@ -126,6 +126,10 @@ final class Transfer {
             case AF_INET6: withUnsafeBytes(of: field.loadUnaligned(as: sockaddr_in6.self).sin6_addr) { Array($0) }
             default: nil
             }
+        if options.requiresPublicAddress && !(progress.isEncrypted && address.map(AddressCheck.isPublic) == true) {
+            progress.refusal = AddressCheck.notPublic
+            return -1
+        }
         if let address, let problem = AddressCheck.problem(with: address, isEncrypted: progress.isEncrypted) {
             progress.refusal = problem
             return -1

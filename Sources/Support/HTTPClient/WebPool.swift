@@ -11,6 +11,8 @@ package final class WebPool {
         /// The CA certificate file used to verify the server, or nil to use the system's certificates.
         package var certificates: String?
         package var proxy: String?
+        /// Whether every connection must use https, and go to a public address.
+        package var requiresPublicAddress = false
         /// Whether connections are kept open for later requests. libcurl silently retries a request if a reused
         /// connection closes without a response. Disabling reuse prevents these retries.
         package var reusesConnections = true

@@ -31,10 +31,19 @@ package struct CockpitSettings: Sendable {
     package var allowsEditing = false
     /// Whether managers can upload order files in the cockpit. The daemon reads this too.
     package var uploads = false
+    /// The value of `cockpit.rights`, which lets users record opt-outs, and download and erase a customer's data.
+    var rights: Bool?
+    /// Whether an address that an owner enters may be private, or use plain http.
+    package var allowsPrivateAddresses = false
     package var lists: [ListSettings] = []
     package var report = ReportSettings()
 
     package static let placeholder = "{customer_id}"
+}
+
+extension Settings {
+    /// On Kafka the cockpit must write to a further topic for this, so there it has to be asked for.
+    package var offersRights: Bool { cockpit.rights ?? (data != nil && routesCustomers) }
 }
 
 /// An entry in `cockpit.lists`: a named query, and where to deliver its result.
@@ -74,11 +83,17 @@ extension SettingsLoader {
         cockpit.alerts = section.flag("alerts")
         cockpit.allowsEditing = section.flag("editing") ?? cockpit.allowsEditing
         cockpit.uploads = section.flag("uploads") ?? cockpit.uploads
-        if cockpit.uploads && !routesCustomers {
+        cockpit.rights = section.flag("rights")
+        for (key, isOn, subject) in [
+            ("uploads", cockpit.uploads, "uploads"), ("rights", cockpit.rights == true, "requests"),
+        ]
+        where isOn && !routesCustomers {
             section.problems.add(
-                section.locationOfKey("uploads"), section.fullKey("uploads"),
-                "needs 'identity' or 'erasure', because uploads pass through the intake: add the line 'identity: {}'")
+                section.locationOfKey(key), section.fullKey(key),
+                "needs 'identity' or 'erasure', because \(subject) pass through the intake: add the line 'identity: {}'"
+            )
         }
+        cockpit.allowsPrivateAddresses = section.flag("private_addresses") ?? false
         cockpit.lists = section.items("lists").enumerated().map {
             list(Section($1, path: "\(section.fullKey("lists"))[\($0)]", problems: section.problems))
         }

@@ -41,6 +41,8 @@ package struct DestinationSettings: Sendable {
     package var siteID: DeferredSecret?
     package var proxy: DeferredSecret?
     package var certificates: Located<String>?
+    /// Whether the address was entered in the cockpit.
+    package var isFromBrowser = false
     /// The events to send. An empty list selects the defaults.
     package var events: [Located<String>] = []
     package var filters: [Filter: [Located<String>]] = [:]
@@ -110,6 +112,7 @@ extension SettingsLoader {
         settings.siteID = section.deferredSecret("site_id")
         settings.proxy = section.deferredSecret("proxy")
         settings.certificates = section.nonEmpty("certificates")
+        settings.isFromBrowser = section.flag("from_browser") ?? false
         settings.events = section.words("events")
         for filter in DestinationSettings.Filter.allCases { settings.filters[filter] = section.words(filter.rawValue) }
 

@@ -33,6 +33,8 @@ package struct WooCommerceSettings: Sendable {
     package var key: DeferredSecret
     package var secret: DeferredSecret
     package var certificates: Located<String>?
+    /// Whether the address was entered in the cockpit.
+    package var isFromBrowser = false
 }
 
 package struct SQLSettings: Sendable {
@@ -83,9 +85,11 @@ extension Section {
         let url = required("url", at: location, "is required: the shop's address, such as https://shop.example")
         let key = requiredSecret("key", "the REST API's consumer key")
         let secret = requiredSecret("secret", "the REST API's consumer secret")
-        let certificates = nonEmpty("certificates")
+        let (certificates, isFromBrowser) = (nonEmpty("certificates"), flag("from_browser") ?? false)
         guard let url, let key, let secret else { return nil }
-        return .woocommerce(WooCommerceSettings(url: url, key: key, secret: secret, certificates: certificates))
+        return .woocommerce(
+            WooCommerceSettings(
+                url: url, key: key, secret: secret, certificates: certificates, isFromBrowser: isFromBrowser))
     }
 
     fileprivate mutating func database(isPostgres: Bool) -> PullSettings.Source? {

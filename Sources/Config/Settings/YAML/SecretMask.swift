@@ -7,7 +7,7 @@ enum SecretMask {
     static let wordKeys: Set<String> = [
         "name", "kind", "id_is", "events", "types", "ladders", "rungs", "from", "to", "warnings", "causes", "digest",
         "language", "rate", "concurrency", "timeout", "queue", "start", "contact", "tags", "every", "overlap", "reread",
-        "method",
+        "method", "from_browser",
     ]
     private static let shownKeys = wordKeys.union([
         "keyword", "certificates", "file", "credential", "path", "topic", "zone",

@@ -75,6 +75,29 @@ package struct YAMLEditor {
     /// Adds an item to the end of a list. A missing list is added, and a single value becomes its first item.
     package mutating func append(_ item: String, to path: Path) { write(Leaf(text: item, isItem: true), at: path) }
 
+    /// Removes a key or a list item, and any parent that would be left empty. The comments on its own lines go with it.
+    package mutating func remove(_ path: Path) {
+        guard let place = find(path), place.rest.isEmpty, !path.isEmpty, let parent = find(path.dropLast())?.node else {
+            return
+        }
+        // A single value stands for a list of one.
+        let isOnly = parent.children.count == 1 || place.node.extent.start == parent.extent.start
+        if isOnly && path.count > 1 { return remove(path.dropLast()) }
+        var (start, end) = (offset((place.key ?? place.node).extent.start), end(of: place.node))
+        if place.isBetweenBrackets {
+            if let comma = text[end...].firstIndex(where: { $0 != " " }), text[comma] == "," {
+                end = text[(comma + 1)...].firstIndex { $0 != " " } ?? text.count
+            } else if let comma = text[..<start].lastIndex(where: { $0 != " " }), text[comma] == "," {
+                start = comma
+            }
+        } else {
+            if place.key == nil { start = text[..<start].lastIndex(of: "-") ?? start }
+            start = (0...start).last(where: startsLine) ?? 0
+            end = (min(end + 1, text.count)..<text.count).first(where: startsLine) ?? text.count
+        }
+        text.removeSubrange(start..<end)
+    }
+
     /// A new value or list item, which can be spelt below any missing keys.
     private struct Leaf {
         let text: String

@@ -12,6 +12,7 @@ extension WebPool: Transport {
     package convenience init(for destination: Destination) {
         var options = Options()
         (options.timeoutMilliseconds, options.certificates) = (destination.timeout, destination.certificates)
+        options.requiresPublicAddress = destination.requiresPublicAddress
         options.proxy = destination.proxy?.revealed()
         options.reusesConnections = destination.kind.implementation.traits.deduplicatesEvents
         self.init(options)

@@ -52,7 +52,8 @@ package final class WooCommerceAPI {
 
     /// `url` is a result of `address`.
     package init(
-        url: String, key: Secret, secret: Secret, certificates: String?, cancellation: Cancellation = Cancellation()
+        url: String, key: Secret, secret: Secret, certificates: String?, requiresPublicAddress: Bool = false,
+        cancellation: Cancellation = Cancellation()
     ) {
         (self.url, self.key, self.secret) = (url, key, secret)
         login = url.hasPrefix("https://") ? .secret : .signature(home: url)
@@ -61,6 +62,7 @@ package final class WooCommerceAPI {
         options.maxResponseBytes = 64 << 20
         options.acceptsCompression = true
         options.certificates = certificates
+        options.requiresPublicAddress = requiresPublicAddress
         options.keptHeaders = ["Content-Type", "Date", "Location", "X-WP-Total"]
         let pool = WebPool(options)
         transport = { request in

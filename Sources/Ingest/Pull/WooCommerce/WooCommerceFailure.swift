@@ -35,6 +35,7 @@ extension PullFailure {
                 "the shop refuses the key (HTTP \(response.status))",
                 remedy: "create a key with the permission Read for an administrator, under WooCommerce > Settings > "
                     + "Advanced > REST API, and give it to '\(Self.addShopCommand) \(url)'")
+            isKeyRefused = true
         case 404:
             self.init(
                 "there is no WooCommerce API at this address (HTTP 404)",
