@@ -44,6 +44,30 @@ import Testing
 
     #if SLOW_TESTS
     @Test(arguments: [
+        ("list.csv", "ann@shop.example\nben@shop.example\n", true),
+        ("list.csv", "email\nann@shop.example\n", true),
+        ("list.csv", "email,unsubscribed\nann@shop.example,yes\nben@shop.example,2026-03-01\n", true),
+        ("list.csv", "email,status\nann@shop.example,unsubscribed\n", true),
+        ("unsubscribed_members.csv", "Email Address,First Name\nann@shop.example,Ann\n", true),
+        ("customers.csv", "Email Address,First Name\nann@shop.example,Ann\n", false),
+        ("unsubscribed.csv", "email,unsubscribed\nann@shop.example,yes\nben@shop.example,no\n", false),
+        ("unsubscribed.csv", "email,unsubscribed\nann@shop.example,yes\nben@shop.example,\n", false),
+        ("list.csv", "email,status\nann@shop.example,unsubscribed\nben@shop.example,active\n", false),
+        ("liste.csv", "Email,Abgemeldet\nann@shop.example,ja\nben@shop.example,nein\n", false),
+        ("list.csv", "Email,Email Suppressions\nann@shop.example,[]\n", false),
+        ("list.csv", "邮箱,状态\nann@shop.example,已退订\nben@shop.example,未退订\n", false),
+        ("list.csv", "email,Do not call\nann@shop.example,yes\n", false),
+        ("customers_without_optouts.csv", "Email Address,First Name\nann@shop.example,Ann\n", false),
+        ("export.csv", "Email Address,UNSUB_TIME,UNSUB_REASON\nann@shop.example,2026-03-01 09:00:00,\n", true),
+        ("orders.csv", "order,email,total\n1,ann@shop.example,twelve\n", false),
+        ("notes.txt", "Dear all\nplease write\nto\nann@shop.example\n", false),
+    ])
+    func onlyAnEvidentListIsRecognised(name: String, text: String, isList: Bool) {
+        let environment = ImportEnvironment(now: 0, zones: { _ in nil }, progress: { _, _ in })
+        #expect(Importer.isOptOutList(MemoryFile(name, Array(text.utf8)), environment) == isList)
+    }
+
+    @Test(arguments: [
         "ann@x.de\nbo@x.de", "Email\nann@x.de\nbo@x.de\n", "\u{FEFF}ANN@X.DE\r\n\r\n Bo@x.de \r\nann@x.de\r\n",
         "\nAbgemeldet\n\n\"ann@x.de\"\nmailto:bo@x.de\n", "ann@x.de, bo@x.de", "ann@x.de;\nbo@x.de;\n",
         "Email\nLee, Ann <ann@x.de>\nbo@x.de\n", "Email,First Name\nann@x.de,Ann\nbo@x.de,Bo\n",

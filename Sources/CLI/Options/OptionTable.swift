@@ -191,6 +191,7 @@ package enum OptionTable {
                     "compare", help: "say which orders are new to rfmd, which have changed, and which it already has"),
                 Option("json", help: "print the progress and the result as JSON lines"),
                 Option("answer", "NAME=VALUE", help: "an answer to a question of --json; may be repeated"),
+                Option("detect-opt-outs", help: "read the files as --opt-outs if they are clearly such lists"),
                 Option("max-unpacked", "BYTES", help: "refuse archives and workbooks that unpack to more than this"),
                 Option(
                     "link",

@@ -213,3 +213,14 @@ package struct UploadStore: Sendable {
         list.split(separator: 0).map { String(decoding: $0, as: UTF8.self) }
     }
 }
+
+extension UploadRecord {
+    private static let optOutLayout = "opt-outs="
+
+    /// How many people opted out, if the files were lists of opt-outs. Such files have no layout to remember, so the
+    /// number is stored in its place.
+    package var optOuts: Int64? {
+        get { layout.hasPrefix(Self.optOutLayout) ? Int64(layout.dropFirst(Self.optOutLayout.count)) : nil }
+        set { if let newValue { layout = "\(Self.optOutLayout)\(newValue)" } }
+    }
+}

@@ -58,6 +58,13 @@ enum ImportJSON {
             json.objects("conflicts", importer.conflicts.open) { write($0.question, to: json) }
             json.object("missing") { writeMissingOrders(importer.missingOrders, to: json) }
             json.object("missing_files") { writeMissingOrders(importer.ordersOfMissingFiles, to: json) }
+            if let listed = importer.listedOptOuts {
+                json.object("opt_outs") {
+                    json.number("people", Int64(listed.addresses.count))
+                    json.strings("examples", listed.addresses.prefix(Importer.maxNamedOrders))
+                    json.number("rows_left_out", Int64(listed.rowsLeftOut))
+                }
+            }
             more(json)
         }
     }

@@ -67,7 +67,7 @@ struct ImportedFiles {
         do { mapping = try MappingFile(invocation, operands) } catch let error as Refusal {
             throw Refused(refusal: error)
         }
-        let files = operands.filter { !ImportMappings.isMapping($0.name) }
+        var files = operands.filter { !ImportMappings.isMapping($0.name) }
         var suggestion: String?
         var layout: Digest?
         environment.noteHeaders = { headers in
@@ -83,7 +83,7 @@ struct ImportedFiles {
             }
         }
         let customers = try invocation.value("customers").map { try DiskFile($0) }
-        let optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
+        var optOuts = try invocation.all("opt-outs").map { try DiskFile($0) }
         var interview = terminal.map { ImportInterview($0) }
         var answers: ImportAnswers
         do { answers = try ImportAnswers(invocation, saved: mapping.answers) } catch {
@@ -102,7 +102,9 @@ struct ImportedFiles {
         }
         var beforeCorrection: ImportAnswers?
         while true {
-            let answered = answers.applied(to: invocation)
+            var answered = answers.applied(to: invocation)
+            // The later steps must not ask about orders if the operands have turned out to be lists of opt-outs.
+            if files.isEmpty && !optOuts.isEmpty { answered.operands = [] }
             var choices = try Self.choices(answered)
             choices.separatesPayments = choices.overlap == nil && configuration?.separatesPayments == true
             if terminal != nil { choices.conflicts.asks = true }
@@ -115,6 +117,12 @@ struct ImportedFiles {
                 try importer.refuseUnreadRefunds()
                 importer.totalRivals(in: files, customers: customers)
             } catch {
+                if invocation.flags.contains("detect-opt-outs"), !files.isEmpty,
+                    files.allSatisfy({ Importer.isOptOutList($0, environment) })
+                {
+                    (files, optOuts) = ([], optOuts + files)
+                    continue
+                }
                 if try recall() { continue }
                 if answers.release(for: error.questions) { continue }
                 if let suggestion, answers.values == given, !error.questions.isEmpty {

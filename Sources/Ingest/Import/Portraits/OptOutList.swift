@@ -8,7 +8,13 @@ struct OptOutList {
     let name: String
     /// The addresses in their plain spelling, sorted.
     private(set) var addresses: [String] = []
-    private var rowsWithoutAddress: [Int] = []
+    private(set) var rowsWithoutAddress: [Int] = []
+    /// The number of lines of text above the first address.
+    private var headingCount = 0
+    private var statements: Set<Statement> = []
+
+    /// What a row says about its person.
+    private enum Statement { case onlyAddress, optedOut, notOptedOut, nothing }
 
     init(_ file: any ImportFile, _ limit: UnpackLimit) throws(Refusal) {
         name = file.shortName
@@ -36,7 +42,7 @@ struct OptOutList {
     /// Returns the addresses in the column that has the most. Every cell counts in a row that has none there, and in a
     /// table without a header of several columns.
     private mutating func read(_ table: Table) throws(Refusal) -> Set<String> {
-        var (header, optIns) = ([String](), [Int]())
+        var (header, optIns, optOuts) = ([String](), [Int](), [Int]())
         var all: [(row: Int, column: Int, address: String)] = []
         try table.rows.rewind()
         while let row = try table.rows.next() {
@@ -47,7 +53,10 @@ struct OptOutList {
                     header = cells.map { $0.lowercased() }
                     let polarities = cells.map { ConsentHeader($0).polarity }
                     if !polarities.contains(.optOut) { optIns = cells.indices.filter { polarities[$0] == .optIn } }
-                } else if !row.isBlank && !(all.isEmpty && header.isEmpty) {
+                    optOuts = cells.indices.filter { polarities[$0] == .optOut && Self.isAboutMail(cells[$0]) }
+                } else if !row.isBlank && all.isEmpty && header.isEmpty {
+                    headingCount += 1
+                } else if !row.isBlank {
                     rowsWithoutAddress.append(row.number)
                 }
                 continue
@@ -57,6 +66,7 @@ struct OptOutList {
                     "--opt-outs: \(table.name), row \(row.number) says '\(word)', but everybody in the file would be "
                         + "opted out. Export only those who have opted out, or pass the file with --customers")
             }
+            statements.insert(row.filledCount == 1 && header.isEmpty ? .onlyAddress : Self.statement(cells, optOuts))
             for (column, addresses) in found.enumerated() {
                 all += addresses.map { (row.number, header.isEmpty ? 0 : column, $0) }
             }
@@ -65,6 +75,19 @@ struct OptOutList {
         let best = counts.max { ($0.value, $1.key) < ($1.value, $0.key) }?.key
         let rowsWithBest = Set(all.filter { $0.column == best }.map(\.row))
         return Set(all.filter { $0.column == best || !rowsWithBest.contains($0.row) }.map(\.address))
+    }
+
+    private static func isAboutMail(_ header: String) -> Bool { ConsentHeader(header).coversEmail }
+
+    /// `optOuts` are the columns that ask whether the person has opted out, or when or why.
+    private static func statement(_ cells: [String], _ optOuts: [Int]) -> Statement {
+        if cells.contains(where: { $0.lowercased().contains(/^(unsubscribed|opted.out|已退订)$|user_suppressed/) }) {
+            return .optedOut
+        }
+        let answers = optOuts.filter(cells.indices.contains).map { cells[$0] }
+        let flags = answers.map { ConsentHeader.yesOrNo($0, beside: []) }
+        if flags.contains(true) || answers.contains(where: { $0.contains(/\b(19|20)[0-9]{2}\b/) }) { return .optedOut }
+        return flags.contains(false) ? .notOptedOut : .nothing
     }
 
     /// Returns the word with which a row says that its person agrees to marketing. `optIns` are the columns that ask.
@@ -86,6 +109,14 @@ struct OptOutList {
             .filter { $0.dropFirst().dropLast().contains("@") }.compactMap { CustomerText.identifier(String($0)) }
     }
 
+    /// Whether the file shows that everybody in it has opted out. Its name counts only if no row says anything, because
+    /// a row that is silent beside others belongs to a customer who has not.
+    var isEvident: Bool {
+        let isNamed = name.lowercased().contains(/^(unsubscribe[ds]|opt.?outs?|退订)/)
+        return rowsWithoutAddress.count + headingCount <= addresses.count
+            && (statements == [.onlyAddress] || statements == [.optedOut] || isNamed && statements == [.nothing])
+    }
+
     /// The report's lines about this list.
     var report: String {
         let line = "  \(addresses.count.counted("person has", "people have")) opted out in \(name)\n"
@@ -100,6 +131,17 @@ extension Character {
 }
 
 extension Importer {
+    /// Returns whether a file that nobody has called a list of opt-outs shows that it is one.
+    package static func isOptOutList(_ file: any ImportFile, _ environment: ImportEnvironment) -> Bool {
+        (try? OptOutList(file, UnpackLimit(environment.maxUnpackedBytes)))?.isEvident == true
+    }
+
+    /// The listed addresses, sorted, and how many rows have none. It is nil without a list.
+    package var listedOptOuts: (addresses: [String], rowsLeftOut: Int)? {
+        if optOuts.isEmpty { return nil }
+        return (Set(optOuts.flatMap(\.addresses)).sorted(), optOuts.reduce(0) { $0 + $1.rowsWithoutAddress.count })
+    }
+
     /// The consents that an opt-out refuses. They are those that an unsubscribe withdraws.
     var optOutFields: [Int] {
         schema.fields(of: .consent).filter { [nil, schema.attributes[$0].name].contains(environment.contactConsent) }

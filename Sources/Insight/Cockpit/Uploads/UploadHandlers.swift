@@ -44,6 +44,7 @@ struct UploadHandlers {
                 json.number("changed", record.changed)
                 json.number("known", record.known)
                 json.bool("doubts_amount", record.doubtsAmount)
+                if let people = record.optOuts { json.number("opt_outs", people) }
             }
         }
     }

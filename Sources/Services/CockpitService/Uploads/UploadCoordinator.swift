@@ -286,6 +286,7 @@ final class UploadCoordinator: UploadService {
         (record.new, record.changed, record.known) = result.counts
         (record.layout, record.answers) = (job.layout ?? "", result.answersToRemember)
         record.doubtsAmount = result.doubtsAmount
+        record.optOuts = result.optOuts.map { Int64($0) }
         withStore { () throws(DatabaseFailure) in try store.save(record) }
     }
 

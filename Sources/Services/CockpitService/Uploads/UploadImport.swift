@@ -20,6 +20,8 @@ final class UploadImport: Sendable {
         let orders: Int
         let counts: (new: Int64, changed: Int64, known: Int64)
         let doubtsAmount: Bool
+        /// How many people the files list, if they are lists of opt-outs.
+        let optOuts: Int?
 
         fileprivate init(_ json: [UInt8], _ root: Node) {
             func count(_ kind: StaticString) -> Int64 {
@@ -33,6 +35,7 @@ final class UploadImport: Sendable {
             answersToRemember = root.member("remember")?.children.compactMap(\.text) ?? []
             orders = root.member("orders")?.integer ?? 0
             counts = (count("new"), count("changed"), count("known"))
+            optOuts = root.member("opt_outs")?.member("people")?.integer
             doubtsAmount = root.member("reading")?.member("doubts_amount")?.asText == "true"
         }
     }
@@ -50,7 +53,7 @@ final class UploadImport: Sendable {
         let asking: [String] = upload.asksAboutConflicts ? ["--earlier=ask"] : []
         let options =
             ["--config=\(configPath)", "--json", "--compare", "--announce", "--max-unpacked=\(folder.unpackLimit)"]
-            + (upload.state == .sending ? ["--send", "--fit"] : asking)
+            + ["--detect-opt-outs"] + (upload.state == .sending ? ["--send", "--fit"] : asking)
             + upload.answers.map { "--answer=\($0)" }
         let limits = ChildProcess.Limits(memoryBytes: MemoryLimit.bytes() / 2, seconds: Limits.uploadImportSeconds)
         child = try ChildProcess(
