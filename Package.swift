@@ -258,14 +258,14 @@ let package = Package(
             [
                 "Model", "Rules", "Codec", "Disk", "Threads", "TextIO", "Processes", "Telemetry", "HTTPServer",
                 "Intake", "Worker", "LocalLog", "Feed", "Delivery", "Analysis", "History", "Reporting", "Cockpit",
-                "Settings", "Config", "Folders", "Topics", "Queries", "Hosting",
+                "Settings", "Config", "Folders", "Topics", "Queries", "Hosting", "Offline", "DeadLetters",
             ]),
         library(
             "Services/Supervisor",
             [
                 "Model", "Threads", "Processes", "Telemetry", "HTTPServer", "Worker", "LocalLog",
                 "Reporting", "Cockpit", "Settings", "Config", "Folders", "Topics", "Repairs", "Hosting", "Receiver",
-                "Daemon", "SenderService", "CockpitService", "TextIO",
+                "Daemon", "SenderService", "CockpitService", "TextIO", "Setup", "Delivery", "Pull", "HTTPClient",
             ]),
 
         // CLI: parses arguments and prints.

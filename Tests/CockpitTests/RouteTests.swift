@@ -15,9 +15,12 @@ import Testing
     private static let expectedRoles: [String: Role] = [
         "GET /enter": .anyone,
         "POST /v1/session": .anyone,
+        "POST /v1/join/check": .anyone,
+        "POST /v1/join": .anyone,
 
         "GET /v1/session": .viewer,
         "POST /v1/session/end": .viewer,
+        "POST /v1/password": .viewer,
         "GET /v1/overview": .viewer,
         "GET /v1/tiers": .viewer,
         "GET /v1/revenue": .viewer,
@@ -59,6 +62,7 @@ import Testing
         "GET /v1/follow-up.csv": .editor,
         "POST /v1/edits": .editor,
         "POST /v1/contacts": .editor,
+        "POST /v1/customer/opt-out": .editor,
         "POST /v1/segments": .editor,
         "DELETE /v1/segments": .editor,
         "POST /v1/calls": .editor,
@@ -79,6 +83,23 @@ import Testing
         "POST /v1/uploads/{id}/read": .manager,
         "POST /v1/uploads/{id}/confirm": .manager,
         "POST /v1/uploads/{id}/undo": .manager,
+
+        "GET /v1/customer/data": .owner,
+        "POST /v1/customer/erase": .owner,
+        "GET /v1/people": .owner,
+        "POST /v1/people/invite": .owner,
+        "POST /v1/people/reset": .owner,
+        "POST /v1/people/role": .owner,
+        "POST /v1/people/remove": .owner,
+        "GET /v1/settings": .owner,
+        "POST /v1/settings/connect": .owner,
+        "POST /v1/settings/secrets": .owner,
+        "POST /v1/settings/test": .owner,
+        "POST /v1/settings/disconnect": .owner,
+        "POST /v1/settings/cap": .owner,
+        "POST /v1/settings/quiet-hours": .owner,
+        "POST /v1/settings/resume": .owner,
+        "POST /v1/settings/backup": .owner,
 
         "GET /link": .administrator,
         "GET /people": .administrator,
@@ -149,10 +170,39 @@ import Testing
         for (line, role) in RouteTests.expectedRoles where role != .administrator && line != "GET /enter" {
             let viewerStatus = status(line, from: RouteTests.viewer)
             let editorStatus = status(line, from: RouteTests.editor)
-            #expect(role == .manager ? editorStatus == 403 : !refusals.contains(editorStatus), "\(line)")
+            #expect(role >= .manager ? editorStatus == 403 : !refusals.contains(editorStatus), "\(line)")
             let expected: UInt32 = role == .editor ? 403 : editorStatus
             #expect(viewerStatus == expected, "\(line)")
         }
+    }
+
+    @Test func onlyAnOwnerGetsPastTheRoleOfAnOwnersRoute() {
+        for (line, role) in RouteTests.expectedRoles where role == .owner {
+            #expect(status(line, from: Principal(name: "li", role: .manager)) == 403, "\(line)")
+            #expect(![401, 403, 405].contains(status(line, from: Principal(name: "ada", role: .owner))), "\(line)")
+        }
+    }
+
+    @Test func theseRoutesAskForThePasswordAgain() {
+        let paths = Route.table.filter(\.needsPassword).map(\.path)
+        #expect(
+            paths == [
+                "/v1/customer/erase", "/v1/password", "/v1/people/invite", "/v1/people/reset", "/v1/people/role",
+                "/v1/people/remove", "/v1/settings/connect", "/v1/settings/secrets", "/v1/settings/disconnect",
+                "/v1/settings/resume", "/v1/settings/backup",
+            ])
+    }
+
+    @Test(arguments: ["own", "owner"]) func noTokenOrLinkCanBeAnOwner(word: String) {
+        for line in ["GET /link", "POST /tokens"] {
+            let request = makeRequest(line, ["id": "shop", "role": word])
+            #expect(server.handleLocal(request, address: "http://localhost").status == 422)
+        }
+    }
+
+    @Test(arguments: ["en", "zh-CN"]) func thePageHasWordsForEachRefusal(language: String) throws {
+        let catalog = try Repository.text("Sources/Page/\(language).json")
+        for code in RefusalCode.allCases { #expect(catalog.contains("\"refused.\(code.rawValue)\":"), "\(code)") }
     }
 
     private func status(_ line: String, token: String, _ headers: [String: String] = [:]) -> UInt32 {
@@ -187,7 +237,7 @@ import Testing
     }
 
     @Test func withoutASessionOnlyThePageAndSigningInAreAvailable() {
-        for (line, role) in RouteTests.expectedRoles where (Role.viewer ... .manager).contains(role) {
+        for (line, role) in RouteTests.expectedRoles where (Role.viewer ... .owner).contains(role) {
             #expect(status(line, from: nil) == 401, "\(line)")
         }
         #expect(status("GET /v1/unknown", from: nil) == 401)

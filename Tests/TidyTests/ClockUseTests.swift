@@ -26,6 +26,7 @@ import Testing
         ReplayCommand ReplayCommand Replayer RunningDestination
         """,
         "it stamps a record or a signature, or compares with such a stamp": """
+        ConnectionTest
         BackupSaving DeliverCommand DeliverCommand HistoryFeed ImportSender IntakeAssignment IntakeAssignment
         IntakeIdentity LogFile LogSchema OrphanFeed PullWriter PullWriter ReceiverProcess SenderSocket ShardRecovery
         SnapshotCopying SnapshotKeeper SourcePoller SourcePoller SpoolForwarder TableFeed TopicCopier WooCommerceAPI

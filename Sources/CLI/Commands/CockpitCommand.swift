@@ -50,8 +50,8 @@ enum CockpitCommand {
             throw invocation.usageError(
                 "--role is for 'user NAME', 'link' and 'token create', without --look or --remove")
         }
-        if let role = Role(granted: word) { return role }
-        throw invocation.usageError("--role: expected viewer, editor or manager, not '\(word)'")
+        if let role = words[0] == "user" ? Role(ofUser: word) : Role(granted: word) { return role }
+        throw invocation.usageError("--role: expected viewer, editor or manager, or owner for a user, not '\(word)'")
     }
 
     /// Gives the user or token in the last operand the access that a restore has withheld.

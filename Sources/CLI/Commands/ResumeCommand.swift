@@ -10,6 +10,7 @@ import Model
 import Offline
 import Options
 import Poller
+import Processes
 import Pull
 import Refits
 import Repairs
@@ -43,7 +44,8 @@ enum ResumeCommand {
             : "Actions are paused, because \(ActionPause.reason)."
         // The pause does not record what was lost, so all of the advice may apply.
         let advice = outlook.adviceOnLostEdits + (pause.holdsEverything ? [] : outlook.adviceOnLostEntries)
-        printError(([cause] + outlook.playbooks + advice).map { "\($0)\n" }.joined())
+        let page = invocation.installation(configuration.settings).isServe ? [pageAdvice(configuration)] : []
+        printError(([cause] + outlook.playbooks + advice + page).map { "\($0)\n" }.joined())
         guard pause.holdsEverything else {
             try invocation.confirm(
                 "Have all opt-outs, erasures and pauses been repeated, and may customers be contacted?")
@@ -56,6 +58,10 @@ enum ResumeCommand {
         let (waits, actions) = try ending.run(pause, in: topic)
         printOut(
             "Dropped \(waits.counted("wait")) and \(actions.counted("unsent action")). rfmd sends messages again.\n")
+    }
+
+    private static func pageAdvice(_ configuration: Configuration) -> String {
+        "An owner can repeat opt-outs and erasures in the cockpit, and resume at \(configuration.cockpitLink)/#/settings"
     }
 
     /// Keeps a list or a report from going out during a hold, when it may still name people who have opted out or were

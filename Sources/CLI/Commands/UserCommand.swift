@@ -48,7 +48,7 @@ enum UserCommand {
     {
         let listing = try client.send(HTTPRequest(path)).successText()
         let row = rows(listing).first { $0.first == name }
-        guard let role = Role(granted: row?.dropFirst().first) else { return }
+        guard let role = Role(ofUser: row?.dropFirst().first) else { return }
         printOut("The \(noun) '\(name)' has access. The role is \(role).\n")
     }
 

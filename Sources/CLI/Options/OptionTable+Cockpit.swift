@@ -28,6 +28,6 @@ extension OptionTable {
             Option("remove", help: "remove the user, so they can no longer sign in (for 'cockpit user')"),
             Option(
                 "role", "ROLE", defaultText: "editor, or viewer for a token",
-                help: "viewer, editor or manager (for a user, a link or a token)"),
+                help: "viewer, editor or manager (for a user, a link or a token), or owner (for a user)"),
         ], operands: "[link|user [NAME]|token ACTION [NAME]]", operandCount: 0...3)
 }

@@ -21,6 +21,7 @@ extension OptionTable {
             """,
         options: [
             configOption(defaultText: defaultServeConfig),
+            Option("setup", help: "in an empty folder, print a link with which an owner sets the shop up in a browser"),
             Option("rebuild", help: "accept a loss of state at this start, as 'rfmd run --rebuild' does"),
             keyFileOption, Option("secret-file", "FILE", help: "read WooCommerce's consumer secret from this file"),
             anonymisedOption, rejectedOption,

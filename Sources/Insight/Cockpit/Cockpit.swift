@@ -47,6 +47,12 @@ package final class Cockpit: Sendable {
         package var playbookLabels: [String: String] = [:]
         /// Nil unless `cockpit.uploads` is on.
         package var uploads: (any UploadService)?
+        /// Nil unless `cockpit.rights` is on.
+        package var rights: (any CustomerRights)?
+        /// Nil unless `rfmd serve` runs this cockpit.
+        package var settings: (any ShopSettings)?
+        /// Called with the user's name, and what they have done to a customer's data, a user or the settings.
+        package var onAction: @Sendable (_ user: String?, _ action: String, _ subject: String) -> Void = { _, _, _ in }
         /// Returns the sales that imports left out for having no customer.
         package var guestSales: @Sendable () -> GuestSales = { [:] }
         package var version: String

@@ -32,7 +32,9 @@ package struct CockpitProcess {
         return ExitCode.failure
     }
 
-    package func run(commands: ServerCommands? = nil, printLink: ((String) -> Void)?) -> Int32 {
+    package func run(
+        commands: ServerCommands? = nil, settings: (any ShopSettings)? = nil, printLink: ((String) -> Void)?
+    ) -> Int32 {
         logger.notice(
             .cockpitStarting, "the cockpit is starting",
             [("version", programVersion), ("group", configuration.settings.kafka.group)])
@@ -43,7 +45,7 @@ package struct CockpitProcess {
             ? nil : CockpitPathAdvice.text(configuration.settings, configuration: configuration.settings.file)
         let service: CockpitService
         do throws(TextFailure) {
-            service = try CockpitService(configuration, host.board, logger, commands: commands)
+            service = try CockpitService(configuration, host.board, logger, commands: commands, shopSettings: settings)
         } catch {
             defer { pathAdvice.map(printError) }
             return fail(error.text)

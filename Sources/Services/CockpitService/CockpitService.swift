@@ -54,7 +54,7 @@ package final class CockpitService {
     /// through it instead of on the configured address and socket.
     package init(
         _ configuration: Configuration, _ board: StatusBoard, _ logger: Logger, source: DataSource = .daemon,
-        commands: ServerCommands? = nil, page: ((Cockpit) -> Void)? = nil
+        commands: ServerCommands? = nil, shopSettings: (any ShopSettings)? = nil, page: ((Cockpit) -> Void)? = nil
     ) throws(TextFailure) {
         let settings = configuration.settings.cockpit
         self.logger = logger
@@ -67,6 +67,12 @@ package final class CockpitService {
         options.now = TrustedClock(configuration.settings).now
         options.source = source
         options.commands = commands
+        options.settings = shopSettings
+        if configuration.settings.offersRights { options.rights = RightsRequests(configuration: configuration) }
+        options.onAction = { [logger] user, action, subject in
+            let fields = [("person", user ?? Logger.namelessPerson), ("action", action), ("subject", subject)]
+            logger.notice(.cockpitAction, "a user has acted in the cockpit", fields)
+        }
         options.health = { [monitor] in monitor.health }
         options.hasProblem = { [monitor] in monitor.hasProblem }
         options.senderStatus = { [monitor] in monitor.destinations }

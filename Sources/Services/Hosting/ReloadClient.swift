@@ -9,6 +9,9 @@ package enum ReloadClient {
     /// for `rfmd reload`.
     private static let timeoutMilliseconds: Int64 = 50_000
 
+    /// Begins the failure of a reload that has ended without changing anything.
+    package static let rejection = "the new configuration was rejected"
+
     /// Returns the service's notes on what it has changed, and its warnings. Messages call the service `name`.
     package static func reload(_ process: pid_t, name: String, isDaemon: Bool) throws(TextFailure) -> [String] {
         guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {
@@ -29,7 +32,7 @@ package enum ReloadClient {
             guard let notes = ReloadResponse.notes(ofApplied: response) else {
                 throw TextFailure(
                     text:
-                        "the new configuration was rejected\(isDaemon ? "" : " by the \(name)"), and the previous one stays active:\n\(response)"
+                        "\(rejection)\(isDaemon ? "" : " by the \(name)"), and the previous one stays active:\n\(response)"
                 )
             }
             return notes

@@ -69,7 +69,9 @@ final class AcceptedConfiguration {
         watcher = ConfigurationWatcher(configuration)
     }
 
-    var current: Configuration { value.configuration.withLock { $0 } }
+    var current: Configuration { latest() }
+    /// Any thread may call the result.
+    var latest: @Sendable () -> Configuration { { [value] in value.configuration.withLock { $0 } } }
     var isReloading: Bool { !requests.isEmpty }
 
     func reload(for request: ReloadRequest) { requests.append(request) }

@@ -39,6 +39,7 @@ package final class ServeProcess {
     private let jobs: NightlyJobs
     private let undo: UndoJob
     private let accepted: AcceptedConfiguration
+    private let settings: ServedSettings
     /// Only the first start of the daemon may accept a loss.
     private var allowsRebuild: Bool
     /// Answers at `http.listen` while the daemon does not.
@@ -63,6 +64,7 @@ package final class ServeProcess {
         receiver = HostedService(.receiver, quietLogger, board)
         services = HostedServices(daemon: daemon, cockpit: cockpit, sender: sender, receiver: receiver)
         accepted = AcceptedConfiguration(configuration, services, logger)
+        settings = ServedSettings(accepted: accepted.latest)
         jobs = NightlyJobs(logger)
         undo = UndoJob(services, board, jobs, logger)
     }
@@ -107,9 +109,9 @@ package final class ServeProcess {
         }
         startDaemonIfDue()
         if daemon.phase == .starting && TrustedClock.monotonic() - startedAt < Self.headStartMilliseconds { return }
-        startIfDue(cockpit) { [hooks] in
+        startIfDue(cockpit) { [hooks, settings] in
             CockpitProcess($0, on: $1, answersReloads: true).run(
-                commands: hooks.pageCommands($0), printLink: nil)
+                commands: hooks.pageCommands($0), settings: settings, printLink: nil)
         }
         startIfDue(sender) { SenderProcess(on: $1, waitsForSecrets: true).run($0) }
     }

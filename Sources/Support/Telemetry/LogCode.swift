@@ -121,6 +121,7 @@ package enum LogCode: String, Sendable, CaseIterable {
 
     case cockpitStarting = "cockpit_starting"
     case cockpitListening = "cockpit_listening"
+    case cockpitAction = "cockpit_action"
     case cockpitLocalOnly = "cockpit_local_only"
     case cockpitNoUsers = "cockpit_no_users"
     case cockpitAddressRefused = "cockpit_address_refused"

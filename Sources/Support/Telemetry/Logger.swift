@@ -75,7 +75,8 @@ package final class Logger: Sendable {
         file: String = #fileID, line: Int = #line
     ) {
         let level = demoted.contains(code) ? .debug : level
-        if level < minimum { return }
+        // What a user has done to people and settings stays on record at any level.
+        if level < minimum && code != .cockpitAction { return }
         var entry = LogEntry(
             level: level, code: code, message: message, fields: fields.map { (name: $0.0, value: $0.1) },
             timestamp: clock.wall(), file: file, line: line)

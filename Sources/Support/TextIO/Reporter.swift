@@ -9,4 +9,6 @@ package struct Reporter: Sendable {
 
     package static let terminal = Reporter(
         result: { printOut($0) }, notice: { printError($0) }, makeProgressLine: { ProgressLine() })
+    /// For a service, which has nobody to show it to.
+    package static let silent = Reporter(result: { _ in }, notice: { _ in }, makeProgressLine: { nil })
 }

@@ -65,15 +65,8 @@ struct EraseCommand {
         try invocation.confirm(
             "\(configuration.stateOwner)\n"
                 + "Erase the person with \(ids.count == 1 ? "the id" : "the ids") \(IDText.list(ids)) permanently?")
-        try topics.request("erase", about: id, members: "\"person\":true")
-        guard let erasure = try topics.erased()[Array(id.utf8)], erasure.returnedAt == nil else {
-            throw TextFailure(
-                text:
-                    "the daemon read the request, but '\(topics.outputs.erased)' does not list the id as erased. "
-                    + "Check that the daemon is running with this configuration"
-            )
-        }
-        show(ids, erasedAt: erasure.erasedAt, deadline: erasure.erasedAt + policy.within)
+        let erasedAt = try topics.erase(id)
+        show(ids, erasedAt: erasedAt, deadline: erasedAt + policy.within)
     }
 
     private var noteAboutUnknownID: String {

@@ -32,6 +32,7 @@ enum ServeCommand {
     }
 
     static func run(_ given: Invocation) throws -> Int32 {
+        if let setup = try BrowserSetup(given), try !setup.run(given) { return ExitCode.success }
         var invocation = given
         let pulledShop = try PulledShop(invocation)
         let exports = pulledShop == nil ? try ImportedFiles.open(invocation) : nil

@@ -19,6 +19,8 @@ struct ShopSetup {
     var stem: String
     /// The daemon's port. The cockpit, the sender and the receiver have the four after it.
     var firstPort = ShopSetup.defaultPort
+    /// The name under which browsers reach the cockpit, beside those of loopback.
+    var hostName: String?
 
     static let input = "shop.events"
     private static let defaultPort = ConfigurationDraft.defaultPort
@@ -103,6 +105,7 @@ struct ShopSetup {
             "  uploads: true   # managers may upload exports of orders (docs/orders/files.md)",
             "  alerts: true    # destinations that list 'alerts' hear of problems (docs/operate/monitor.md)",
         ]
+        if let hostName { lines += ["  names: [\(YAMLText.quoted(hostName))]"] }
         if let socket = SocketPath.replacing("\(stem)-data/cockpit.socket") { lines += ["  socket: \(socket)"] }
         lines += ["", "# 'rfmd status' and Prometheus ask here.", "http: { listen: \(address(0)) }"]
         if firstPort != Self.defaultPort {

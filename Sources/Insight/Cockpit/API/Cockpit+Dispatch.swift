@@ -5,7 +5,8 @@ import Model
 import Reporting
 
 extension Cockpit {
-    /// Checks the session (401), the role (403), the parameters (400) and the method (405), in that order.
+    /// Checks the session (401), the role (403), the parameters (400), the method (405) and the password (403), in that
+    /// order.
     func dispatch(_ request: HTTPRequest, over transport: RouteCall.Transport) -> HTTPResponse {
         let route = Route.find(request, on: transport.listener)
         let principal = transport.authenticate(request)
@@ -16,6 +17,7 @@ extension Cockpit {
         }
         do throws(Problem) {
             if principal.role < route.role {
+                if route.role == .owner { throw Problem(403, "only an owner can do this", "ask one, or an operator") }
                 let advice = "an operator can change that with 'rfmd cockpit user' or 'rfmd cockpit token'"
                 throw Problem(
                     403, principal.canEdit ? "only a manager can do this" : "your account is read-only", advice)
@@ -23,6 +25,7 @@ extension Cockpit {
             try route.validate(request)
             let id = route.pathID(in: request.path) ?? request.parameters["id"] ?? ""
             let call = RouteCall(cockpit: self, request: request, transport: transport, principal: principal, id: id)
+            if route.needsPassword { try call.confirmPassword() }
             let response = try route.handler(call)
             if route.method != .get && request.path.hasPrefix("/v1/campaigns") && request.parameters["preview"] == nil {
                 options.onCampaignChange(principal.name, request.method, request.parameters["name"] ?? id)
@@ -112,7 +115,7 @@ struct RouteCall {
         guard let tokens = try requireServer().authenticator.tokens else { throw Problem.unknownPath(request.path) }
         do throws(TextFailure) {
             if request.method == "POST" {
-                let role = Role(granted: request.parameters["role"]) ?? .viewer
+                let role = try grantedRole() ?? .viewer
                 return HTTPResponse(200, try tokens.create(id, role: role, now: cockpit.options.now()) + "\n")
             }
             if request.method == "DELETE" { try tokens.revoke(id, now: cockpit.options.now()) }
@@ -122,9 +125,19 @@ struct RouteCall {
 
     func createLink() throws(Problem) -> HTTPResponse {
         guard case .socket(let server, let address) = transport else { throw Problem.unknownPath(request.path) }
-        let role = Role(granted: request.parameters["role"]) ?? .editor
-        return HTTPResponse(200, address + server.authenticator.newLink(role: role) + "\n")
+        do throws(TextFailure) {
+            return HTTPResponse(200, address + server.authenticator.newLink(role: try grantedRole() ?? .editor) + "\n")
+        } catch { return HTTPResponse(422, "\(error.text)\n") }
     }
+
+    private func grantedRole() throws(TextFailure) -> Role? {
+        let word = request.parameters["role"]
+        guard Role(ofUser: word) == .owner else { return Role(granted: word) }
+        throw TextFailure(text: "no token or link can be an owner: use 'rfmd cockpit user NAME --role owner'")
+    }
+
+    /// Writes to the log that the caller has done something. `subject` is never a customer, who may be erased later.
+    func log(_ action: String, _ subject: String = "") { cockpit.options.onAction(principal.name, action, subject) }
 
     /// Starts a session. Local clients do not need one, so for them this is a no-op.
     func signIn() -> HTTPResponse {

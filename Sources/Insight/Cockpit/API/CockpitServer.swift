@@ -9,7 +9,7 @@ package struct CockpitServer: Sendable {
     private let cockpit: Cockpit
     package let authenticator: Authenticator
     /// The users who sign in with a password, or nil if the only way to sign in is a link from `rfmd cockpit link`.
-    private let users: UserStore?
+    let users: UserStore?
     /// Called after a user was removed, or their password or role was replaced.
     private let onRevocation: @Sendable () -> Void
 
@@ -80,16 +80,20 @@ package struct CockpitServer: Sendable {
         guard let (name, password) = CockpitServer.credentials(request) else {
             return HTTPResponse(400, "a user name is required\n")
         }
-        let existed = users.confirmedNames.union(users.unconfirmedNames).contains(name)
         do throws(TextFailure) {
-            if let password {
-                try users.set(name, password: password, role: Role(granted: request.parameters["may"]))
-            } else {
-                try users.remove(name)
+            try changingAccess(of: name) { () throws(TextFailure) in
+                guard let password else { return try users.remove(name) }
+                try users.set(name, password: password, role: Role(ofUser: request.parameters["may"]))
             }
         } catch { return HTTPResponse(422, "\(error.text)\n") }
+        return HTTPResponse(200, "")
+    }
+
+    /// Runs a change of a user, and ends the access that they had before.
+    func changingAccess(of name: String, _ change: () throws(TextFailure) -> Void) throws(TextFailure) {
+        let existed = users?.role(of: name) != nil
+        try change()
         authenticator.endSessions(of: name)
         if existed { onRevocation() }
-        return HTTPResponse(200, "")
     }
 }

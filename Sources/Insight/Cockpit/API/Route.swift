@@ -46,6 +46,8 @@ struct Route: Sendable {
     /// The names of the query parameters.
     let parameters: [String]
     let role: Role
+    /// Whether the body must repeat the user's password, so that an unattended browser is not enough.
+    let needsPassword: Bool
     /// The only listener on which the route exists, or nil if it exists on both.
     let listener: Listener?
     let compatibility: Compatibility
@@ -53,7 +55,7 @@ struct Route: Sendable {
 
     /// `role` deliberately has no default, so that the author of every route has to choose one.
     init(
-        _ method: Method, _ path: String, parameters: [String], role: Role,
+        _ method: Method, _ path: String, parameters: [String], role: Role, needsPassword: Bool = false,
         only listener: Listener? = nil,
         compatibility: Compatibility = .strict, handler: @escaping Handler
     ) {
@@ -61,6 +63,7 @@ struct Route: Sendable {
         self.path = path
         self.parameters = parameters
         self.role = role
+        self.needsPassword = needsPassword
         self.listener = listener
         self.compatibility = compatibility
         self.handler = handler

@@ -8,7 +8,9 @@ import Reporting
 
 extension Route {
     /// A request is handled by the first route that matches its path and method.
-    static let table: [Route] = [
+    static let table: [Route] = general + rights + people + settings
+
+    private static let general: [Route] = [
         // The lookup comes first, because a checkout waits for it.
         Route(.get, "/v1/profiles/{id}", parameters: [], role: .viewer) {
             call throws(Problem) in

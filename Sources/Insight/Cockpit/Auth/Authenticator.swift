@@ -19,7 +19,18 @@ package final class Authenticator: Sendable {
         var sessions: [String: Session] = [:]
     }
 
+    /// Lets somebody choose the password of a new or an existing user.
+    struct Invitation {
+        let name: String
+        /// Nil if the user exists, and only gets a new password.
+        let role: Role?
+        /// The owner who made the link.
+        let author: String?
+    }
+
     private let state = Mutex(State())
+    /// They last over a weekend.
+    let invitations = OneTimeLinks<Invitation>(lifetime: 3 * CivilTime.millisecondsPerDay)
     package let tokens: TokenStore?
     private let hostNames: Set<String>
     private let acceptsIPAddresses: Bool
@@ -28,6 +39,7 @@ package final class Authenticator: Sendable {
     /// The lifetimes of links and sessions, in milliseconds.
     private static let linkLifetime: Int64 = 15 * 60_000
     private static let sessionLifetime: Int64 = 12 * 3_600_000
+    static let loopbackNames = ["localhost", "127.0.0.1", "[::1]"]
     private static let maxEntries = 1_000
     private static let maxSessionsPerCookie = 16
 
@@ -41,7 +53,7 @@ package final class Authenticator: Sendable {
         self.tokens = tokens
         self.onRefusal = onRefusal
         (self.acceptsIPAddresses, self.cookieName) = (acceptsIPAddresses, cookieName)
-        self.hostNames = Set(["localhost", "127.0.0.1", "[::1]"] + hostNames.map { $0.lowercased() })
+        self.hostNames = Set(Self.loopbackNames + hostNames.map { $0.lowercased() })
     }
 
     static func randomToken() -> String { "\(Digest.random())\(Digest.random())" }
@@ -107,8 +119,10 @@ package final class Authenticator: Sendable {
         state.withLock { state in for session in sessions { state.sessions[session] = nil } }
     }
 
-    /// Ends all sessions of a user. Call it after the user's password changes or the user is removed.
+    /// Ends all sessions of a user, and the invitations for them and by them. Call it after the user's password or role
+    /// changes, or the user is removed.
     package func endSessions(of name: String) {
+        invitations.revoke { $0.name == name || $0.author == name }
         state.withLock { state in state.sessions = state.sessions.filter { $0.value.principal.name != name } }
     }
 
@@ -140,7 +154,7 @@ package final class Authenticator: Sendable {
         return refusal.response(to: request)
     }
 
-    private static func name(ofHost host: String) -> String {
+    static func name(ofHost host: String) -> String {
         if host.hasPrefix("["), let closingBracket = host.firstIndex(of: "]") { return String(host[...closingBracket]) }
         return String(host.prefix { $0 != ":" })
     }

@@ -10,18 +10,33 @@ package enum Role: Comparable, Sendable {
     case editor
     /// A user who may also apply edits to the rules and playbooks, and upload orders.
     case manager
+    /// A user who may also erase customers, manage users and change the settings. Only a user with a password can be one.
+    case owner
     /// A client of the Unix socket, or a direct call from within the process. No session has this role.
     case administrator
 
-    /// Parses the name or the verb of a role that a user, a token or a link can have.
-    package init?(granted word: String?) {
-        let role = [Role.viewer, .editor, .manager].first { "\($0)" == word || $0.verb == word }
+    /// Parses the name or the verb of a role that a user can have.
+    package init?(ofUser word: String?) {
+        let role = [Role.viewer, .editor, .manager, .owner].first { "\($0)" == word || $0.verb == word }
         guard let role else { return nil }
         self = role
     }
 
+    /// The same for a token or a sign-in link.
+    package init?(granted word: String?) {
+        guard let role = Role(ofUser: word), role < .owner else { return nil }
+        self = role
+    }
+
     /// The role's spelling in the file of users.
-    package var verb: String { self >= .manager ? "manage" : self == .editor ? "work" : "look" }
+    package var verb: String {
+        switch self {
+        case .anyone, .viewer: "look"
+        case .editor: "work"
+        case .manager, .administrator: "manage"
+        case .owner: "own"
+        }
+    }
 }
 
 package struct Principal: Sendable, Equatable {

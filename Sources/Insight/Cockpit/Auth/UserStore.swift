@@ -47,7 +47,7 @@ package final class UserStore: CredentialStore, Sendable {
             guard parts.count == 3 else {
                 throw TextFailure(text: "\(path) is damaged: move it aside and recreate the users")
             }
-            let user = User(hash: parts[2], role: Role(granted: parts[1]) ?? .viewer, isConfirmed: line.isConfirmed)
+            let user = User(hash: parts[2], role: Role(ofUser: parts[1]) ?? .viewer, isConfirmed: line.isConfirmed)
             state.withLock { $0.users[parts[0]] = user }
         }
     }
@@ -63,30 +63,44 @@ package final class UserStore: CredentialStore, Sendable {
     package var confirmedNames: Set<String> { Set(state.withLock { $0.users }.filter(\.value.isConfirmed).keys) }
     package var unconfirmedNames: Set<String> { Set(state.withLock { $0.users }.filter { !$1.isConfirmed }.keys) }
 
+    /// The users, sorted by name.
+    var users: [(name: String, role: Role, isConfirmed: Bool)] {
+        state.withLock { $0.users }.sorted { $0.key < $1.key }.map { ($0, $1.role, $1.isConfirmed) }
+    }
+
+    func role(of name: String) -> Role? { state.withLock { $0.users[name]?.role } }
+
     // MARK: Managing users
 
-    /// Creates a user, or replaces the password and role of an existing user. Without a role, an existing user
-    /// keeps theirs, and a new user becomes an editor.
-    package func set(_ name: String, password: String, role: Role?) throws(TextFailure) {
-        guard !name.isEmpty, name.utf8.count <= UserStore.maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
+    static func check(name: String) throws(TextFailure) {
+        guard !name.isEmpty, name.utf8.count <= maxNameBytes, !name.utf8.contains(where: { $0 < 0x20 }),
             name.first != " ", name.last != " "
         else {
             throw TextFailure(
                 text:
-                    "a user name must be 1 to \(UserStore.maxNameBytes) bytes long, must not contain control characters, and must not start or end with a space"
+                    "a user name must be 1 to \(maxNameBytes) bytes long, must not contain control characters, and must not start or end with a space"
             )
         }
-        guard password.count >= UserStore.minPasswordLength else {
-            throw TextFailure(text: "a password must have at least \(UserStore.minPasswordLength) characters")
+    }
+
+    static func check(password: String) throws(TextFailure) {
+        guard password.count >= minPasswordLength else {
+            throw TextFailure(text: "a password must have at least \(minPasswordLength) characters")
         }
+    }
+
+    /// Creates a user, or replaces the password and role of an existing user. Without a role, an existing user
+    /// keeps theirs, and a new user becomes an editor.
+    package func set(_ name: String, password: String, role: Role?) throws(TextFailure) {
+        try UserStore.check(name: name)
+        try UserStore.check(password: password)
         // A restored manager may have been demoted after the backup, and a new password does not vouch for the role.
-        if role == nil, let user = state.withLock({ $0.users[name] }), !user.isConfirmed, user.role == .manager {
+        if role == nil, let user = state.withLock({ $0.users[name] }), !user.isConfirmed, user.role >= .manager {
+            let former = user.role == .owner ? "an owner" : "a manager"
             throw TextFailure(
-                text: "'\(name)' was a manager in the backup, and is unconfirmed: choose their role with --role")
+                text: "'\(name)' was \(former) in the backup, and is unconfirmed: choose their role with --role")
         }
-        guard let hash = hash(password) else {
-            throw TextFailure(text: "not enough memory to hash the password (64 MiB)")
-        }
+        let hash = try hash(password)
         try update { state in
             let formerRole = state.users[name]?.role
             state.users[name] = User(hash: hash, role: role ?? formerRole ?? .editor)
@@ -97,6 +111,21 @@ package final class UserStore: CredentialStore, Sendable {
     package func remove(_ name: String) throws(TextFailure) {
         try requireUser(name)
         try update { $0.users[name] = nil }
+    }
+
+    /// Unlike `set`, this cannot bring back a user or a role that is taken away while the hash is being computed.
+    func setPassword(of name: String, to password: String) throws(TextFailure) {
+        let hash = try hash(password)
+        try update { state in
+            state.users[name]?.hash = hash
+            state.users[name]?.isConfirmed = true
+            state.failedAttempts[name] = nil
+        }
+    }
+
+    func setRole(of name: String, to role: Role) throws(TextFailure) {
+        try requireUser(name)
+        try update { $0.users[name]?.role = role }
     }
 
     package func confirm(_ name: String) throws(TextFailure) {
@@ -163,15 +192,15 @@ package final class UserStore: CredentialStore, Sendable {
     private static let dummyHash =
         "$argon2id$v=19$m=65536,t=2,p=1$c29tZSBzYWx0IGhlcmUxMg$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
-    private func hash(_ password: String) -> String? {
-        hashing.withLock { _ in
-            var text = [CChar](repeating: 0, count: Int(crypto_pwhash_strbytes()))
-            let code = crypto_pwhash_str(
+    private func hash(_ password: String) throws(TextFailure) -> String {
+        var text = [CChar](repeating: 0, count: Int(crypto_pwhash_strbytes()))
+        let code = hashing.withLock { _ in
+            crypto_pwhash_str(
                 &text, password, UInt64(password.utf8.count), UInt64(crypto_pwhash_opslimit_interactive()),
                 crypto_pwhash_memlimit_interactive())
-            return code == 0
-                ? String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self) : nil
         }
+        guard code == 0 else { throw TextFailure(text: "not enough memory to hash the password (64 MiB)") }
+        return String(decoding: text.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
 
     private func isValidPassword(_ password: String, _ hash: String) -> Bool {

@@ -89,7 +89,7 @@ extension Cockpit {
         throw Problem(404, "the customer has no call or note of that time", "somebody may have deleted it")
     }
 
-    private func callHistory(of id: String) throws(Problem) -> CallHistory {
+    func callHistory(of id: String) throws(Problem) -> CallHistory {
         let marks = try requireFollowUpStore().marks
         // An edit of the rules may have broken the configured condition, which must not hide the calls.
         for condition in [options.followUpRule, nil] {

@@ -117,18 +117,25 @@ extension Cockpit {
                 past.writeMarks(change, aggregates.rules.zone, to: json)
                 json.string("customer_id", String(decoding: change.customer, as: UTF8.self))
                 if let names { json.string("display_name", names[change.customer]) }
-                switch change.kind {
-                case .rung:
-                    json.string("ladder", change.subject)
-                    json.string("from", change.from)
-                    json.string("to", change.to)
-                case .raised, .resolved:
-                    json.string("warning", change.subject)
-                    json.string("severity", severities[change.subject])
-                    json.bool("resolved", change.kind == .resolved)
-                }
+                change.writeSubject(to: json)
+                if change.kind != .rung { json.string("severity", severities[change.subject]) }
                 json.object("cause") { json.string("kind", change.cause.name) }
             }
+        }
+    }
+}
+
+extension HistoryStore.StoredChange {
+    /// Writes which rung or warning has changed, and how.
+    func writeSubject(to json: JSONWriter) {
+        switch kind {
+        case .rung:
+            json.string("ladder", subject)
+            json.string("from", from)
+            json.string("to", to)
+        case .raised, .resolved:
+            json.string("warning", subject)
+            json.bool("resolved", kind == .resolved)
         }
     }
 }

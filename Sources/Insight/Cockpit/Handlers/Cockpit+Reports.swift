@@ -24,9 +24,13 @@ extension Cockpit {
         json { json in
             json.string("name", principal.name)
             json.bool("can_manage", principal.canManage)
+            json.bool("is_owner", principal.role >= .owner)
             json.strings("may", principal.canEdit ? ["look", "tick", "export"] : ["look"])
             json.bool("editing", options.editor != nil)
             json.bool("uploads", options.uploads != nil)
+            json.bool("rights", options.rights != nil)
+            if let within = options.rights?.erasureTime { json.number("erasure_seconds", within / 1_000) }
+            json.bool("settings", options.settings != nil)
             json.bool("people", hasUsers)
             json.bool("ticks", followUpStore != nil)
             json.bool("history", history != nil)

@@ -108,11 +108,27 @@ package struct CustomerDetails {
             display, readsModel: true, incompleteCustomers: scored.scores.hasIncompleteWindow(ordinal) ? 1 : 0)
     }
 
-    package func write(to json: JSONWriter) {
+    private func writeState(to json: JSONWriter) {
         let row = ByteBuffer(capacity: 1_024)
         let hasRungs = !reader.awaitsFirstDecision(ordinal)
         scored.withCustomer(ordinal) { StateLine(rules).appendUnclosed($0, hasRungs: hasRungs, to: row) }
         json.members(row.array.dropFirst())
+    }
+
+    /// Writes all that the shard knows of the customer, but none of the rules.
+    package func writePersonalData(to json: JSONWriter) {
+        json.object("state") { writeState(to: json) }
+        json.strings("former_ids", formerIDs)
+        json.object("profile") { fields.write(fields.members, of: portrait, to: json) }
+        json.array("orders") { writeOrders(limit: .max, to: json) }
+        json.objects("campaigns", reader.playbooks(of: ordinal).entries) { entry in
+            json.string("playbook", entry.playbook)
+            json.timestamp("at", entry.time)
+        }
+    }
+
+    package func write(to json: JSONWriter) {
+        writeState(to: json)
         caveats.write(to: json, omitting: rules.ladders.map(\.source.name))
         if !rules.hasLadder(named: RiskCurve.key) {
             let curve = caveats.display.model.flatMap { RiskCurve(ordinal, scored.scores, $0) }
@@ -132,7 +148,7 @@ package struct CustomerDetails {
         let upcoming = upcomingChanges()
         json.array("ahead") { write(upcoming, to: json) }
         writePlaybooks(upcoming, to: json)
-        json.array("orders_kept") { writeOrders(to: json) }
+        json.array("orders_kept") { writeOrders(limit: CustomerDetails.maxOrders, to: json) }
         writePortrait(features, to: json)
         writeMerges(to: json)
     }
@@ -154,13 +170,13 @@ package struct CustomerDetails {
         if !rules.hasLadder(named: "being_merged") { json.bool("being_merged", reader.isBeingMerged(ordinal)) }
     }
 
-    private func writeOrders(to json: JSONWriter) {
+    private func writeOrders(limit: Int, to json: JSONWriter) {
         let hasDimensions = !rules.schema.dimensions.isEmpty
         // An order's dimensions, such as its categories, are stored in a separate list, `portrait.orders`, which leaves
         // out fully refunded orders. Match the two lists by time and amount. Orders that agree in both are
         // interchangeable here.
         var counted = Dictionary(grouping: hasDimensions ? portrait.orders : []) { [$0.time, $0.net] }
-        let newestOrders = reader.orders(of: ordinal).suffix(CustomerDetails.maxOrders).reversed()
+        let newestOrders = reader.orders(of: ordinal).suffix(limit).reversed()
         for (orderedAt, netAmount, isRefunded) in newestOrders {
             json.object {
                 json.timestamp("at", orderedAt)

@@ -1,6 +1,7 @@
 // A request to add a source or a destination to a configuration file, and what it needs from its caller.
 import Config
 import Delivery
+import Model
 import Processes
 import Pull
 import Settings
@@ -19,6 +20,8 @@ package struct Addition {
     package struct Refusal: Error {
         package let text: String
         package var code = ExitCode.usage
+        /// Set if the source has failed its trial.
+        package var cause: PullFailure?
     }
 
     package struct Outcome {
@@ -33,6 +36,8 @@ package struct Addition {
         package let notes: [String]
         /// What the user must do at the vendor.
         package let instructions: String
+        /// Gives the files of the secrets their former contents.
+        package let revertSecrets: () throws(TextFailure) -> Void
     }
 
     package static let missingTestAddress = "a test sends a real message: add --to with your own address or number"
@@ -91,14 +96,14 @@ package struct Addition {
             before: change.before, configuration: configuration, name: name, hasChangedFile: change.changesText,
             hasEnteredLostSecret: !change.lostSecrets.isEmpty, isPull: source.pull != nil,
             newPull: source.pull.flatMap { $0.isNew ? $0.topic : nil }, notes: change.notes,
-            instructions: instructions)
+            instructions: instructions, revertSecrets: change.secretFiles.revert)
     }
 }
 
 extension Addition.Refusal {
     package init(_ failure: PullFailure) {
         let reason = ShellText.escaped("\(failure.text): \(failure.remedy)")
-        self.init(text: "nothing was changed, because \(reason)", code: ExitCode.failure)
+        self.init(text: "nothing was changed, because \(reason)", code: ExitCode.failure, cause: failure)
     }
 }
 

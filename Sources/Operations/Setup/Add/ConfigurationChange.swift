@@ -32,24 +32,28 @@ final class ConfigurationChange {
     let request: Addition
     let caller: any AdditionCaller
     let reporter: Reporter
-    let before: Configuration
+    private let locked: LockedConfiguration
     /// The inputs that the file lists. Unlike those in `settings`, they do not include a default.
     let inputs: [InputSettings]
-    var editor: YAMLEditor
     /// Sentences for the user, which are printed once the change is made.
     var notes: [String] = []
-    /// The file's absolute path, without symbolic links.
-    private let path: String
-    private let original: [UInt8]
     private var newSecrets: [(secret: Secret, value: String)] = []
+    private(set) var secretFiles = SecretFiles()
     /// The keys that named a missing file before this change.
     private(set) var lostSecrets: [YAMLEditor.Path] = []
 
+    var editor: YAMLEditor {
+        get { locked.editor }
+        set { locked.editor = newValue }
+    }
+
+    var before: Configuration { locked.before }
+    private var path: String { locked.path }
     var isForSource: Bool { request.destination == nil }
     var kind: String { request.kind }
     var name: String { request.name ?? kind }
     var settings: Settings { before.settings }
-    var changesText: Bool { editor.bytes != original }
+    var changesText: Bool { locked.isChanged }
     var hasRun: Bool { before.localLog()?.exists == true || caller.isInstalled(before) }
     var statePaths: StatePaths? { isForUnits ? nil : StatePaths(folder: location.folder, name: location.name) }
     private var isForUnits: Bool { caller.installation(settings) == .units }
@@ -57,16 +61,8 @@ final class ConfigurationChange {
 
     init(_ request: Addition, _ caller: any AdditionCaller, _ reporter: Reporter) throws {
         (self.request, self.caller, self.reporter) = (request, caller, reporter)
-        path = resolvedPath(request.configPath) ?? request.configPath
-        Self.lock(path)
-        original = try SettingsLoader.contents(of: request.configPath)
-        before = try Configuration.load(
-            text: original, file: request.configPath, origin: .operatorFile, usesTopics: false)
-        editor = YAMLEditor(original)
-        inputs = editor.count(at: ["inputs"]) == 0 ? [] : before.settings.inputs
-        var status = stat()
-        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, [0, status.st_uid].contains(geteuid())
-        else { throw TextFailure(text: "\(path) must be a regular file, and only its owner or root may change it") }
+        locked = try LockedConfiguration(request.configPath)
+        inputs = locked.editor.count(at: ["inputs"]) == 0 ? [] : locked.before.settings.inputs
     }
 
     // MARK: Editing
@@ -219,7 +215,7 @@ final class ConfigurationChange {
         let (count, file) = (editor.count(at: secret.path), YAMLText.word(reference(to: secret)))
         if isLost(secret) { lostSecrets.append(secret.path) }
         if count > 0 && !isGiven(secret) && !isLost(secret) || count == 1 && usesOwnFile(secret) { return }
-        if count == 0 && original.contains(reference(to: secret).utf8) {
+        if count == 0 && locked.original.contains(reference(to: secret).utf8) {
             throw Addition.Refusal(text: "another entry keeps its secret in \(file): choose another --name")
         }
         editor.set(secret.path, to: secret.path.last == "secrets" ? "[{ file: \(file) }]" : "{ file: \(file) }")
@@ -261,10 +257,7 @@ final class ConfigurationChange {
     func saveSecrets() throws(TextFailure) {
         for (secret, value) in exchange(&newSecrets, with: []) {
             let file = file(of: secret)
-            let temporary = "\(file).\(UInt64.random(in: 0...UInt64.max)).tmp"
-            if let reason = FileReplacement.write(Array("\(value)\n".utf8), to: file, via: temporary, mode: 0o600) {
-                throw TextFailure(text: "cannot write '\(file)': \(reason)")
-            }
+            try secretFiles.write(value, to: file)
             // Root owns the configuration of the separate units, each of which reads its secrets as its own user.
             if isForUnits, let user = getpwnam(secret.path.first == "receive" ? "rfmd-receive" : "rfmd") {
                 lchown(file, user.pointee.pw_uid, user.pointee.pw_gid)
@@ -274,22 +267,6 @@ final class ConfigurationChange {
         }
     }
 
-    /// Keeps two commands from starting with the same text. The lock lasts until the file is replaced. It is not on
-    /// the file's folder, because that may be the data folder, whose lock every writer of the log needs.
-    private static func lock(_ path: String) {
-        while case let file = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), file >= 0 {
-            // The command that held the lock may have replaced the file.
-            if flock(file, LOCK_EX) != 0 || isSameFile(path, "/proc/self/fd/\(file)") { return }
-            close(file)
-        }
-    }
-
     /// Saves the secrets first, so that the file never names one that is missing.
-    func commit() throws {
-        guard try SettingsLoader.contents(of: path) == original else {
-            throw TextFailure(text: "\(path) was edited meanwhile, so nothing was added: repeat the command")
-        }
-        try saveSecrets()
-        if changesText { try AtomicFile(path).write { $0.buffer.append(contentsOf: editor.bytes) } }
-    }
+    func commit() throws { try locked.save(after: saveSecrets) }
 }

@@ -98,6 +98,11 @@ package struct KafkaRequirements {
             commands.append(
                 "# rfmd cockpit imports uploads, which the ACLs above allow (docs/orders/import.md#kafka-acls)")
         }
+        if configuration.settings.offersRights {
+            commands.append("# rfmd cockpit requests opt-outs and erasures, and waits for the intake")
+            add(["Write"], "topic", [outputs.requests])
+            add(["Read"], "topic", [outputs.intake])
+        }
         if configuration.settings.cockpit.publishesAlerts {
             commands.append("# rfmd cockpit creates the alerts topic and publishes to it")
             add(["Create", "Write", "DescribeConfigs"], "topic", [outputs.alerts])
