@@ -79,9 +79,12 @@ export class Refusal extends Error {
   }
 }
 export const url = (path, query = {}) => `v1/${path}${search(query)}`;
+// These replay the shop's history or wait for the daemon, which can take minutes on a busy machine.
+const SLOW = /^(backtest|suggest|settings\/.*|customer\/(erase|opt-out))$/;
 // `told` is the request's body, if it has one. An ArrayBuffer is sent as it is, and anything else as JSON.
 export async function ask(path, query, told, method = told === undefined ? 'GET' : 'POST') {
   const isBytes = told instanceof ArrayBuffer,
+    isFile = path === 'settings/backup',
     type = isBytes ? 'application/octet-stream' : 'application/json';
   let response;
   try {
@@ -89,10 +92,11 @@ export async function ask(path, query, told, method = told === undefined ? 'GET'
       method,
       headers: { Accept: 'application/json', ...(told === undefined ? {} : { 'Content-Type': type }) },
       body: told === undefined || isBytes ? told : JSON.stringify(told),
-      // These replay the shop's history, which can take minutes on a busy machine.
-      signal: AbortSignal.timeout?.(['backtest', 'suggest'].includes(path) ? 300000 : 30000),
+      signal: isFile ? null : AbortSignal.timeout?.(SLOW.test(path) ? 300000 : 30000),
     });
     if (response.status === 204) return null;
+    if (response.ok && isFile)
+      return { name: response.headers.get('Content-Disposition').split('"')[1], blob: await response.blob() };
     if (response.ok) return await response.json();
   } catch (error) {
     throw new Refusal(0, { detail: String(error) });
@@ -104,6 +108,7 @@ export async function ask(path, query, told, method = told === undefined ? 'GET'
 export let session = { name: null, may: [], people: false, ticks: false, history: false };
 export const may = what => session.may.includes(what);
 export const mayUpload = () => Boolean(session.uploads && session.can_manage);
+export const maySetUp = () => Boolean(session.settings && session.is_owner);
 export const isFiles = () => session.source?.kind === 'files';
 export const isDemo = () => session.source?.kind === 'demo';
 

@@ -39,6 +39,7 @@ import { bars } from './why.js';
 import { originOf, originTag } from './reconstruction.js';
 import { callsCard, recordButton } from './outcome.js';
 import { orderValues, portraitCards, refusalsOf, contactLinks, preferencesCard, tagNames } from './portrait.js';
+import { rightsButtons } from './rights.js';
 import { rhythm, riskCard, scoreNotes, scoresCard, riskText } from './risk.js';
 
 const strongestOf = alerts => alerts.find(a => a.warning === strongest(alerts.map(each => each.warning)));
@@ -161,6 +162,7 @@ function who(c, ladder) {
     null,
     recordButton(c, c.callHistory),
     link && h('a', { href: link, target: '_blank', rel: 'noreferrer' }, icon('out', 14), t('crm')),
+    rightsButtons(c),
   );
 }
 

@@ -73,6 +73,9 @@ export async function attempt(form, problem, act) {
 /** @type {(target: string) => void} */
 export const download = target => h('a', { href: target, download: true }).click();
 
+/** @type {(name: string, blob: Blob) => void} Saves what the page already has as a file. */
+export const save = (name, blob) => h('a', { href: URL.createObjectURL(blob), download: name }).click();
+
 /** @type {{form: HTMLFormElement, opener: ?Element, end: () => void}[]} Only the last is in the dialog. */
 const steps = [];
 
@@ -110,12 +113,13 @@ function leave(count) {
 /**
  * Shows a form in the dialog, as the next step if one is shown already. The dialog closes when `submit` succeeds, and
  * otherwise shows the reason.
- * @param {{title: string, text?: string, action: string, alternative?: string, fields?: HTMLElement[]}} content
- *   `alternative` labels a second action, which ignores required fields.
+ * @param {{title: string, text?: string, action: string, alternative?: string, fields?: HTMLElement[],
+ *   isDone?: boolean}} content `alternative` labels a second action, which ignores required fields. `isDone` means that
+ *   there is nothing left to cancel.
  * @param {(values: Object<string, string>, isAlternative: boolean) => *} submit Returning false keeps the form open.
  * @returns {Promise<void>} It resolves when the user has finished or left the form.
  */
-export function openDialog({ title, text, action, alternative, fields }, submit) {
+export function openDialog({ title, text, action, alternative, fields, isDone }, submit) {
   const problem = h('p', { id: 'dialog-problem', class: 'problem', role: 'alert' }),
     earlier = steps.length;
   const onsubmit = event => {
@@ -136,7 +140,7 @@ export function openDialog({ title, text, action, alternative, fields }, submit)
     h(
       'div',
       { class: 'buttons' },
-      h('button', { type: 'button', class: 'quiet', onclick: () => leave(earlier) }, t(earlier ? 'back' : 'cancel')),
+      !isDone && h('button', { type: 'button', class: 'quiet', onclick: () => leave(earlier) }, t(earlier ? 'back' : 'cancel')),
       h('button', { class: 'primary' }, action),
       alternative && h('button', { class: 'button', formnovalidate: true }, alternative),
     ),

@@ -1,6 +1,7 @@
 // The frame around every view: the menu, the top bar, and the choice of language and theme.
 import { address, ask, change, hasContacts, href, kept, mayUpload, session } from './api.js';
 import { h, t, icon, language, zh, tip } from './ui.js';
+import { changePassword } from './password.js';
 
 // A phone shows so many views in its bottom bar. The others are behind a button.
 const TABS = 4;
@@ -115,13 +116,15 @@ export async function startFrame(given) {
 /** @type {() => void} Updates the parts that depend on who is signed in. */
 export function showUser() {
   const words = session.name ? t('leave.name', { name: session.name }) : t('leave'),
-    signOut = () => button({ onclick: options.signOut, title: t('leave') }, icon('leave', 14), h('span', {}, words));
+    signOut = () => button({ onclick: options.signOut, title: t('leave') }, icon('leave', 14), h('span', {}, words)),
+    password = () => button({ onclick: changePassword, title: t('password.change') }, icon('key', 14), h('span', {}, t('password.change')));
   for (const link of app.querySelectorAll('[data-view=upload]')) link.hidden = !mayUpload();
+  for (const link of app.querySelectorAll('[data-view=settings]')) link.hidden = !session.is_owner;
   const field = document.getElementById('search'),
     label = t(hasContacts() ? 'search.names' : 'search');
   field.setAttribute('aria-label', label);
   field.placeholder = innerWidth > 720 ? label : t('search.short');
-  for (const place of app.querySelectorAll('.me')) place.replaceChildren(session.people ? signOut() : '');
+  for (const place of app.querySelectorAll('.me')) place.replaceChildren(session.name ? password() : '', session.people ? signOut() : '');
 }
 
 /** @type {(current?: string) => void} The menu's links carry the filter on. */

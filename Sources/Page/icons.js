@@ -9,6 +9,7 @@ export const ICONS = {
   info: 'M8 14A6 6 0 1 0 8 2a6 6 0 0 0 0 12zM8 7.5V11M8 5.1v.1',
   rules: 'M2 5h5M11 5h3M2 11h2M8 11h6M9 3.2v3.6M6 9.2v3.6',
   operations: 'M1.5 8.5h3l2-5 3 9.5 2-4.5h3',
+  settings: 'M8 10a2 2 0 1 0 0-4 2 2 0 0 0 0 4zM8 1.5l5.6 3.25v6.5L8 14.5l-5.6-3.25v-6.5z',
   more: 'M2.8 7.3h1.4v1.4h-1.4zM7.3 7.3h1.4v1.4h-1.4zM11.8 7.3h1.4v1.4h-1.4z',
   copy: 'M5.5 5.5h8v8h-8zM10.5 5.5v-3h-8v8h3',
   chance: 'M2 11.5 6 7.5l2.5 2.5 5-5.5M10 4.5h3.5V8',

@@ -13,7 +13,7 @@ function closeMenus(except) {
 /** @type {(views: string[]) => void} */
 export function listenToKeys(views) {
   // The keys 1 to 9 follow the menu, except that Campaigns is last.
-  const shortcuts = [...views.filter(view => view !== 'campaigns' && view !== 'upload'), 'campaigns'];
+  const shortcuts = [...views.filter(view => !['campaigns', 'upload', 'settings'].includes(view)), 'campaigns'];
   addEventListener('pointerdown', event => closeMenus(event.target));
   // A click inside a menu can focus <main>, for example on a label, or in Safari on any button.
   addEventListener('focusin', event => event.target.id === 'main' || closeMenus(event.target));

@@ -15,6 +15,8 @@ import campaignForm from './campaign-form.js';
 import rules from './rules.js';
 import operations from './operations.js';
 import upload from './upload.js';
+import settings from './settings.js';
+import { loadJoin } from './join.js';
 import { loading, empty, refused } from './states.js';
 import { addressAdvice } from './refusals.js';
 import { note } from './ui.js';
@@ -35,6 +37,7 @@ const VIEWS = {
   rules,
   operations,
   upload,
+  settings,
 };
 // These views follow the filter.
 const FILTERED = [overview, followUp, tiers, customers, revenue, portraits, campaigns];
@@ -85,6 +88,13 @@ async function signOut() {
   isKnown = false;
   shown = null;
   draw();
+}
+
+// Whoever has used a link is another user now. The link leaves the browser's history.
+function enter() {
+  isKnown = false;
+  shown = null;
+  location.replace('#/overview');
 }
 
 async function loadStatus() {
@@ -139,6 +149,15 @@ async function draw({ quiet = false, back = null, loaded = null } = {}) {
     }
   }, 300);
   try {
+    if (address().view === 'join') {
+      // What has been typed stays.
+      if (quiet && shown?.isJoining) return;
+      const node = await loadJoin(a.q.token, enter);
+      if (mine !== turn) return;
+      shown = { address: a, view, node, isJoining: true };
+      put(node);
+      return;
+    }
     if (!isKnown) {
       await learn();
       isKnown = true;

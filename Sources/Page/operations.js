@@ -1,5 +1,5 @@
 // Is it well, and if not, what do I do?
-import { ask, href, isDemo, isFiles, knownUntil, rfmd, service, session } from './api.js';
+import { ask, href, isDemo, isFiles, knownUntil, maySetUp, rfmd, service, session } from './api.js';
 import { h, t, small, icon, card, copier, table, num, pct, clock, day, moment, ownName, fact, plainTable, sum, orDash, warnedTag, withManualLinks } from './ui.js';
 import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
@@ -116,6 +116,15 @@ function details(kind, { daemon: d, sources, delivery }, texts) {
 
 const command = text => h('span', { class: 'command' }, h('code', {}, text), copier(text, t('copy.command')));
 
+// The troubles that an owner may be able to end without a terminal.
+const IN_SETTINGS = ['pull_failed', 'secret_missing', 'destinations', 'actions_paused', 'source'];
+
+/** @type {() => ?HTMLElement} */
+function settingsLink() {
+  if (!session.settings) return null;
+  return h('p', {}, maySetUp() ? h('a', { class: 'text', href: href('settings') }, t('do.settings')) : t('do.owner'));
+}
+
 const advice = ([name, why, text, words]) =>
   h(
     'li',
@@ -128,6 +137,7 @@ const advice = ([name, why, text, words]) =>
       why && h('p', {}, withManualLinks(why)),
       h('p', {}, withManualLinks(t(`do.${name}`))),
       text && command(text),
+      IN_SETTINGS.includes(name) ? settingsLink() : null,
     ),
   );
 

@@ -1,5 +1,5 @@
 // Explains the server's refusals in the user's language, with advice that a manager can follow.
-import { t } from './ui.js';
+import { t, translation } from './ui.js';
 
 // The validator's messages have no codes, so they are recognised by their wording. The first match applies, and
 // its groups fill the catalog's text. Tests/DaemonTests/RefusalTests.swift reads this list and provokes each one.
@@ -38,6 +38,8 @@ export function explained({ status, problem, message, isPassing }, quotesServer 
   if (!problem) return message;
   if (status === 0) return t('unanswered');
   if (problem.refused_header) return addressAdvice(problem);
+  const coded = problem.code && translation(`refused.${problem.code}`, { x: message });
+  if (coded) return coded;
   if (problem.author) return t('edit.conflict', { name: authorName(problem.author) });
   const quotation = t('aside', { x: problem.field ? `${problem.field}: ${message}` : message }),
     general = key => t(key) + (quotesServer ? quotation : '');

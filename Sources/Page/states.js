@@ -1,6 +1,7 @@
 // What stands in a view's place when there are no figures, or none yet.
-import { address, href, isDemo, isFiles, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
+import { address, href, isDemo, isFiles, maySetUp, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
 import { h, t, small, icon, dated, expander, withManualLinks } from './ui.js';
+import { connect } from './connections.js';
 import { addressAdvice } from './refusals.js';
 import { uploadLink } from './source.js';
 
@@ -42,7 +43,9 @@ export function empty() {
   if (!mayUpload()) return notice('', 'wait', t('empty.title'), t('empty.text'), importing, connecting);
   const others = h('div', {}, h('p', {}, t('empty.text')), importing, connecting),
     fold = expander({ class: 'about' }, t('empty.others'), others);
-  return notice('', 'upload', t('empty.title'), t('empty.upload'), uploadLink('primary'), fold);
+  const connectShop = async () => connect((await ask('settings')).kinds.find(({ kind }) => kind === 'woocommerce')),
+    shop = maySetUp() && h('button', { type: 'button', class: 'button', onclick: connectShop }, t('empty.woocommerce'));
+  return notice('', 'upload', t('empty.title'), t('empty.upload'), uploadLink('primary'), shop, fold);
 }
 // Signing in by name and password.
 function form(enter) {
@@ -91,6 +94,7 @@ function form(enter) {
 export function refused(error, again) {
   const { restored, customers: all } = error.problem ?? {};
   if (error.status === 401 && error.problem.people) return form(again);
+  if (error.status === 401 && error.problem.setup) return notice('', 'key', t('join.waiting'), t('join.waiting.text'));
   if (error.status === 401)
     return notice(
       '',

@@ -89,6 +89,14 @@ export function preview(result, choose) {
   ];
 }
 
+/** @type {(listed: {people: number, examples: string[], rows_left_out: number}) => HTMLElement} */
+export const optOutsCard = ({ people: n, examples, rows_left_out: leftOut }) =>
+  card(
+    { title: t('optouts.title', { n }), note: leftOut > 0 && t('optouts.left', { n: leftOut }) },
+    h('p', { class: 'strip warned' }, icon('alert'), t('optouts.effect')),
+    plainTable(t('optouts.examples'), [{ head: t('optouts.examples'), cell: address => h('bdi', {}, address) }], examples),
+  );
+
 /** @type {(result: {reading: Object, report: string, mapping: string}) => HTMLElement[]} */
 export const readingDetails = ({ reading, report, mapping }) => [
   folded(t('reading.check'), cellCards(reading)),

@@ -1,10 +1,11 @@
 // Says why an upload failed. The server's own sentences are English and name flags, so they are only offered as a file.
 import { h, t } from './ui.js';
+import { save } from './dialog.js';
 import { tableName } from './source.js';
 
 /** @type {(words: string, name: string, text: string) => HTMLElement} */
 export function downloadButton(words, name, text) {
-  const onclick = () => h('a', { href: URL.createObjectURL(new Blob([text])), download: name }).click();
+  const onclick = () => save(name, new Blob([text]));
   return h('button', { type: 'button', class: 'button download', onclick }, words);
 }
 

@@ -5,7 +5,7 @@ import { authorName, explained } from './refusals.js';
 import { confirmationForm } from './upload-meaning.js';
 import { problemBox } from './upload-problems.js';
 import { answersCard, mappingOffer, questionsForm } from './upload-questions.js';
-import { missingCards, preview, readingDetails } from './upload-preview.js';
+import { missingCards, optOutsCard, preview, readingDetails } from './upload-preview.js';
 import { forgetUndo, undoStrip } from './upload-undo.js';
 
 /**
@@ -118,7 +118,7 @@ function dropZone(limits) {
     h('span', { class: 'primary' }, t('upload.choose')),
     h('input', { type: 'file', multiple: true, class: 'sr', onchange: event => choose(event.target.files) }),
   );
-  return [zone, small(t('upload.limits', limitWords(limits))), small(t('upload.mapping.note'))];
+  return [zone, small(t('upload.limits', limitWords(limits))), small(t('upload.mapping.note')), small(t('optouts.note'))];
 }
 
 /** @type {(upload: Upload) => HTMLElement} */
@@ -138,7 +138,7 @@ function progressCard({ state, files, progress }) {
 
 /** @type {(entries: Object[]) => ?HTMLElement} */
 function latestCard(entries) {
-  const line = ({ time, author, files, state, doubts_amount: isDoubted, ...counts }) =>
+  const line = ({ time, author, files, state, doubts_amount: isDoubted, opt_outs: optOuts, ...counts }) =>
     h(
       'li',
       {},
@@ -152,7 +152,7 @@ function latestCard(entries) {
         'div',
         { class: 'tags' },
         isDoubted && warnedTag(t('upload.doubted')),
-        state === 'sent' ? t('upload.counts', counts) : warnedTag(t(`upload.entry.${state}`)),
+        state === 'sent' ? t(optOuts ? 'optouts.done' : 'upload.counts', { ...counts, n: optOuts }) : warnedTag(t(`upload.entry.${state}`)),
       ),
     );
   return entries.length ? card({ title: t('upload.latest') }, h('ol', { class: 'lines' }, entries.map(line))) : null;
@@ -163,6 +163,8 @@ function outcome(upload) {
   if (upload?.state === 'failed')
     return problemBox(t(`upload.problem.${upload.problem.code}`), upload.problem.code === 'refused' ? upload.result : {});
   if (upload?.state !== 'sent') return null;
+  if (upload.result.opt_outs)
+    return h('div', { class: 'strip' }, icon('check'), h('p', {}, t('optouts.done', { n: upload.result.opt_outs.people })));
   const { new: added, changed } = upload.result.comparison;
   return h(
     'div',
@@ -187,9 +189,19 @@ function openParts(upload) {
   const cancelButton = h('button', { type: 'button', class: 'button', onclick: () => act(abandon) }, t('upload.cancel'));
   if (state === 'sending') return [progressCard(upload), small(t('upload.sending.note'))];
   if (state === 'ready') {
-    const confirm = () => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST'),
-      form = confirmationForm(upload, read, () => act(confirm), cancelButton),
+    const confirm = () => act(() => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST')),
       problem = upload.problem && problemBox(t('upload.problem.unfinished'), { message: upload.problem.detail });
+    if (result.opt_outs) {
+      const button = h('button', { class: 'primary' }, t('optouts.confirm', { n: result.opt_outs.people })),
+        tick = h('label', {}, h('input', { type: 'checkbox', required: true }), t('optouts.right'));
+      const onsubmit = event => {
+        event.preventDefault();
+        confirm();
+      };
+      const form = h('form', { class: 'stack', onsubmit }, h('fieldset', { class: 'card' }, tick), buttons(cancelButton, button));
+      return [problem, optOutsCard(result.opt_outs), form];
+    }
+    const form = confirmationForm(upload, read, confirm, cancelButton);
     return [problem, preview(result, answer), ...missingCards(upload, read), given, form, readingDetails(result)];
   }
   if (state === 'asking' && result.questions.length)

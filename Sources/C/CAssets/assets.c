@@ -11,6 +11,27 @@ static const rfmd_asset assets[] = {
     {"Page/api.js", (const unsigned char[]){
 #embed "../../Page/api.js"
     , 0}},
+    {"Page/connections.js", (const unsigned char[]){
+#embed "../../Page/connections.js"
+    , 0}},
+    {"Page/join.js", (const unsigned char[]){
+#embed "../../Page/join.js"
+    , 0}},
+    {"Page/password.js", (const unsigned char[]){
+#embed "../../Page/password.js"
+    , 0}},
+    {"Page/people.js", (const unsigned char[]){
+#embed "../../Page/people.js"
+    , 0}},
+    {"Page/personal-data.js", (const unsigned char[]){
+#embed "../../Page/personal-data.js"
+    , 0}},
+    {"Page/rights.js", (const unsigned char[]){
+#embed "../../Page/rights.js"
+    , 0}},
+    {"Page/settings.js", (const unsigned char[]){
+#embed "../../Page/settings.js"
+    , 0}},
     {"Page/backtest.js", (const unsigned char[]){
 #embed "../../Page/backtest.js"
     , 0}},

@@ -1,0 +1,89 @@
+// The card of Settings in which an owner connects the shop, the marketing systems and the chats. No secret is ever shown.
+import { ask, renew } from './api.js';
+import { h, t, card, menu, note, small, translation, warnedTag, zh } from './ui.js';
+import { inputField, openDialog, selectField } from './dialog.js';
+import { confirmWithPassword } from './password.js';
+import { explained } from './refusals.js';
+
+/**
+ * @typedef {{id: string, role: string, kind: string, name: string, address: ?string, removable: boolean,
+ *   fields: string[]}} Connection
+ * @typedef {{kind: string, required: string[], optional: string[]}} Kind
+ */
+
+/** @type {(kind: string) => string} */
+const kindName = kind => translation(`connection.kind.${kind}`) ?? kind;
+
+/** @type {(name: string, required: boolean) => HTMLElement} */
+function secretField(name, required) {
+  const label = translation(`connection.field.${name}`) ?? name.replace('header:', '');
+  // A secret is no password of the user's, so the browser must neither fill it in nor offer to save it.
+  const attributes = { required, spellcheck: 'false', class: name === 'url' ? null : 'masked', type: name === 'url' ? 'url' : 'text' };
+  return inputField(name, required ? label : t('connection.optional', { x: label }), attributes);
+}
+
+/** @type {(kind: Kind) => Promise<void>} */
+export function connect({ kind, required, optional }) {
+  const fields = [required.map(name => secretField(name, true)), optional.map(name => secretField(name, false))],
+    title = t('connection.add.title', { name: kindName(kind) });
+  return confirmWithPassword({ title, text: t(`connection.help.${kind}`), action: t('connection.save'), fields }, async values => {
+    await ask('settings/connect', {}, { ...values, kind, language: zh() ? 'zh' : 'en' });
+    note(t(kind === 'woocommerce' ? 'connection.fetching' : 'connection.added', { name: kindName(kind) }));
+    renew();
+  });
+}
+
+/** @type {(kinds: Kind[]) => void} */
+function chooseKind(kinds) {
+  const fields = selectField('kind', t('connection.kind'), kinds.map(({ kind }) => [kind, kindName(kind)]));
+  openDialog({ title: t('connection.add'), action: t('connection.next'), fields }, ({ kind }) => {
+    connect(kinds.find(each => each.kind === kind));
+    return false;
+  });
+}
+
+/** @type {(connection: Connection) => HTMLElement[]} */
+function actions({ id, kind, removable, fields }) {
+  const name = kindName(kind),
+    button = (key, onclick) => h('button', { type: 'button', onclick }, t(key));
+  const replace = () => {
+    const inputs = fields.map(field => secretField(field, fields.length === 1 || field.startsWith('consumer_'))),
+      content = { title: t('connection.replace.title', { name }), text: t('connection.replace.text'), fields: inputs };
+    confirmWithPassword({ ...content, action: t('connection.save') }, async values => {
+      await ask('settings/secrets', {}, { ...values, id });
+      note(t('connection.replaced'));
+      renew();
+    });
+  };
+  const test = () => {
+    note(t('connection.testing', { name }));
+    ask('settings/test', {}, { id }).then(() => note(t('connection.works', { name })), error => note(explained(error)));
+  };
+  const remove = () => {
+    const text = t(kind === 'woocommerce' ? 'connection.remove.shop' : 'connection.remove.text');
+    confirmWithPassword({ title: t('connection.remove.title', { name }), text, action: t('connection.remove') }, values =>
+      ask('settings/disconnect', {}, { ...values, id }).then(renew));
+  };
+  return [button('connection.replace', replace), removable && [button('connection.test', test), button('connection.remove', remove)]];
+}
+
+/** @type {(settings: {connections: Connection[], kinds: Kind[]}, problems: {text: string}[]) => HTMLElement} */
+export function connectionsCard({ connections, kinds }, problems) {
+  const line = connection => {
+    const { kind, role, name, address } = connection,
+      // A problem quotes the name of a pull or a destination, and gives a route's path.
+      isFailing = problems.some(({ text }) => text.includes(role === 'route' ? ` ${name} ` : `'${name}'`));
+    return h(
+      'li',
+      {},
+      h('div', {}, h('b', {}, kindName(kind)), h('p', {}, t(`connection.role.${role}`), ' · ', h('bdi', {}, address ?? name))),
+      isFailing && warnedTag(t('connection.failing')),
+      menu(name, actions(connection)),
+    );
+  };
+  const more = h('button', { type: 'button', class: 'button', onclick: () => chooseKind(kinds) }, t('connection.add'));
+  return card(
+    { title: t('connections'), more },
+    connections.length ? h('ul', { class: 'lines' }, connections.map(line)) : small(t('connection.none')),
+  );
+}
