@@ -24,22 +24,24 @@ is "$(property ActiveState)" inactive
 not test -e "$folder"
 ok
 
-now="without a currency, it says so and is not restarted"
-not systemctl start rfmd-serve 2> /dev/null
-is "$(property ExecMainStatus) $(property ActiveState)" "64 failed"
-within logged rfmd-serve "needs its currency"
-ok
-
-now="with a currency, it writes its configuration and becomes ready"
-echo "RFMD_OPTS=--currency EUR --zone Europe/Berlin" > /etc/default/rfmd-serve
-# This one start chooses its own ports, so it must not see the host's network.
+now="without a currency, it logs a link for the set-up, and writes no configuration"
+# The first two starts choose their own ports, so they must not see the host's network.
 mkdir -p /etc/systemd/system/rfmd-serve.service.d
 printf '[Service]\nPrivateNetwork=yes\n' > /etc/systemd/system/rfmd-serve.service.d/test.conf
 systemctl daemon-reload
 systemctl start rfmd-serve
+within logged rfmd-serve "/#/join"
+systemctl stop rfmd-serve
+is "$(property ExecMainStatus)" 0
+not test -e "$config"
+ok
+
+now="with a currency, it writes its configuration and becomes ready"
+echo "RFMD_OPTS=--currency EUR --zone Europe/Berlin" > /etc/default/rfmd-serve
+systemctl start rfmd-serve
 grep -q 'currency: "EUR"' "$config"
 within finds "orders_total > 0" 0
-not logged rfmd-serve "token="
+not logged rfmd-serve "/enter"
 ok
 
 now="it stores a webhook that is signed with a credential, and has that customer after a restart"

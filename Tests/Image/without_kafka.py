@@ -132,8 +132,9 @@ def test_lost_volume() -> None:
 
 def test_early_stop() -> None:
     podman("run", "-dit", "--name", NAME, "--network", "none", IMAGE)
-    container.await_log("currency")
-    container.stop(exit_code=143)
+    container.await_log("/#/join?token=")
+    container.await_health()
+    container.stop()
 
 
 def test_libraries_pass_the_usual_tests() -> None:

@@ -3,6 +3,7 @@
 import base64
 import hmac
 import json
+import random
 import re
 from collections.abc import Callable, Iterable
 
@@ -174,3 +175,17 @@ class PulledShop(WooCommerce):
         self.photo = f"new-{self.photo}"
         self.await_reread()
         expect(self.written(), before)
+
+
+def fill_for_a_fit(woo: PulledShop) -> None:
+    """The first 30 of 150 customers order every 60 days. The others have come and gone at random."""
+    choose = random.Random(1)
+    for number in range(150):
+        if number < 30:
+            # A cancelled order holds warnings back until it is 30 days old.
+            days = range(35 + number % 5, 500, 60)
+        else:
+            latest = choose.randrange(1, 200)
+            days = choose.sample(range(latest, latest + 120), choose.randint(1, 5))
+        for day in days:
+            woo.sell_to(number, choose.randrange(1_000, 9_000), day - choose.random())

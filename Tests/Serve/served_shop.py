@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import shlex
+import socket
 import tempfile
 import threading
 import time
@@ -16,7 +17,7 @@ from disk import Disk
 from host import Host, query_log
 from ledger import LADDER, ORDERS_PER_CUSTOMER, Destination, Ledger, Order
 from preload import Clock, build_library
-from processes import Service, request
+from processes import Service, default_ports, request
 
 RFMD = os.path.abspath(os.environ["RFMD_BINARY"])
 TOKEN = "hush-this-is-the-shops-token"
@@ -227,3 +228,13 @@ def temporary_shop() -> Iterator[Shop]:
             raise
         finally:
             shop.close()
+
+
+@contextlib.contextmanager
+def empty_folder(shop: Shop) -> Iterator[None]:
+    """If one of the default ports is taken, a new shop leaves all five to the other tests."""
+    shop.data = shop.folder / "rfmd-data"
+    with default_ports(), socket.socket() as squatter:
+        with contextlib.suppress(OSError):
+            squatter.bind(("127.0.0.1", 9473))
+        yield

@@ -1,19 +1,16 @@
 """Connects a WooCommerce by its address: with `rfmd serve` in an empty folder, and with `rfmd add` to a shop."""
 
-import contextlib
 import random
 import re
-import socket
 import time
-from collections.abc import Iterator
 from datetime import datetime
 
 from adding import ask_cockpit
 from first_start import LINK, serving_at_terminal
 from health import await_health
-from processes import ROOT, default_ports, request
-from pulled_shop import ANN, BEN, CY, ERASURE, TOPIC, PulledShop, buyer
-from served_shop import TOKEN, WELCOME, Shop, expect, expect_words, temporary_shop
+from processes import ROOT, request
+from pulled_shop import ANN, BEN, CY, ERASURE, TOPIC, PulledShop, buyer, fill_for_a_fit
+from served_shop import TOKEN, WELCOME, Shop, empty_folder, expect, expect_words, temporary_shop
 from silence import actions, instant
 from undo import await_rules
 from woocommerce_orders import BASKET
@@ -21,30 +18,6 @@ from woocommerce_orders import BASKET
 EXPORTS = "webtoffee", "advanced", "analytics"
 # This customer buys only at the till.
 TILL_CUSTOMER = "dee@example.org"
-
-
-@contextlib.contextmanager
-def empty_folder(shop: Shop) -> Iterator[None]:
-    """If one of the default ports is taken, a new shop leaves all five to the other tests."""
-    shop.data = shop.folder / "rfmd-data"
-    with default_ports(), socket.socket() as squatter:
-        with contextlib.suppress(OSError):
-            squatter.bind(("127.0.0.1", 9473))
-        yield
-
-
-def fill_for_a_fit(woo: PulledShop) -> None:
-    """The first 30 of 150 customers order every 60 days. The others have come and gone at random."""
-    choose = random.Random(1)
-    for number in range(150):
-        if number < 30:
-            # A cancelled order holds warnings back until it is 30 days old.
-            days = range(35 + number % 5, 500, 60)
-        else:
-            latest = choose.randrange(1, 200)
-            days = choose.sample(range(latest, latest + 120), choose.randint(1, 5))
-        for day in days:
-            woo.sell_to(number, choose.randrange(1_000, 9_000), day - choose.random())
 
 
 def one_command_reaches_the_ledger(shop: Shop) -> None:

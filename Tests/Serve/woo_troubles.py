@@ -9,9 +9,8 @@ from adding import ask_cockpit
 from first_start import serving_at_terminal
 from pulled_shop import ANN, BEN, CY, TOPIC, PulledShop, buyer
 from pulling import run_until_killed
-from served_shop import WELCOME, Shop, expect, expect_words
+from served_shop import WELCOME, Shop, empty_folder, expect, expect_words
 from silence import DAY, HOUR
-from woo_setup import empty_folder
 from woocommerce import STRAY_OUTPUT
 from woocommerce_orders import money
 

@@ -40,6 +40,8 @@ import Testing
     @Test func aMistakeIsCorrectedByTheNextFileOrExplained() throws { try run("corrections") }
     @Test func allServicesAndJobsUseTheAcceptedConfiguration() throws { try run("accepted") }
     @Test func usersSignInAndKeepTheirRoles() throws { try run("access") }
+    @Test func ownersManagePeopleAndCustomersRights() throws { try run("owners") }
+    @Test func ownersSetAShopUpAndChangeItsSettings() throws { try run("owned_settings") }
     @Test func aLeapOfTheClockWaitsForConfirmation() throws { try run("clock_leaps") }
 
     @Test func problemsAppearWhereverTheHealthIsShown() throws { try run("health") }

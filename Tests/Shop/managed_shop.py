@@ -44,7 +44,7 @@ class ManagedShop(KafkaInstallation):
         administrator.create_topics([admin.NewTopic("orders", PARTITIONS, 1)])["orders"].result()
         self.producer = kafka.Producer(client | {"partitioner": "murmur2"})
         for name in DAEMONS:
-            self.write_configuration(name)
+            self.write(self.settings_of(name), f"{name}.yaml")
         acls.grant(administrator, self.run("rfmd validate --acls --config daemon.yaml"))
         self.order(BUYERS, days_ago=5)
         for name in DAEMONS:
@@ -56,16 +56,15 @@ class ManagedShop(KafkaInstallation):
         self.await_services()
         self.await_cockpit()
 
-    def write_configuration(self, daemon: str) -> None:
+    def settings_of(self, daemon: str) -> dict:
         destination = {
             "name": "erp", "kind": "webhook", "url": f"http://{self.address('erp')}/hook/hush-token",
             "secrets": [ERP_SECRET], "events": ["tier", "tags"], "start": "earliest"}
-        settings = yaml.safe_load(CONFIGURATION) | {
+        return yaml.safe_load(CONFIGURATION) | {
             "kafka": {"bootstrap": self.address("sasl"), "properties": acls.CLIENT_PROPERTIES}, "instance": daemon,
             "http": {"listen": self.address(daemon)}, "destinations": [destination],
             "cockpit": {"editing": True, "listen": self.address("cockpit"), "socket": "socket", "folder": "cockpit"},
             "deliver": {"listen": self.address("sender"), "folder": "queues"}}
-        self.write(settings, f"{daemon}.yaml")
 
     def change_file(self, old: str, new: str, needs_restart: bool = False) -> None:
         for name in DAEMONS:

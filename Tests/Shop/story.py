@@ -22,6 +22,7 @@ import disasters
 import edit_checks
 import history
 import profile_checks
+import rights
 import scenes
 import search_checks
 import shopify
@@ -212,8 +213,13 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     else:
         site.overrides["log"] = {"format": "json"}
         audit.checks.append(state_checks.json_logs)
+        if not site.is_served:
+            site.overrides.setdefault("cockpit", {})["rights"] = True
     site.open()
     go_live(site, shop, audit, size, options.brief)
+    if not options.upgrade:
+        rights.answer_requests(site, shop)
+        audit()
     edit_checks.allow_edits(site)
     if not options.brief:
         edit_checks.undo_mistake(site, shop, audit)
