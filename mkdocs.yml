@@ -52,6 +52,7 @@ nav:
       - cockpit/campaigns.md
       - cockpit/report.md
       - cockpit/access.md
+      - cockpit/settings.md
   - Events out:
       - events/delivery.md
       - events/chats.md
@@ -60,6 +61,7 @@ nav:
       - events/subscribe.md
       - events/profiles.md
   - People:
+      - people/rights.md
       - people/identity.md
       - people/consent.md
       - people/erasure.md
