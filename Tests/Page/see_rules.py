@@ -222,7 +222,10 @@ def own_words_for_a_refit(place: Place) -> None:
 def own_words_name_each_idea_once(place: Place) -> None:
     """The catalogs use no second word for a tier or the model."""
     for language in ("en", "zh-CN"):
-        texts = re.sub(r'(?m)^ "(segment[."]|groups\.save"|tier\.segments").*|^ "[^"]*":|\{\w+\}|rfmd fit|ladders:', "", (server.PAGE / f"{language}.json").read_text())
+        texts = (server.PAGE / f"{language}.json").read_text()
+        # The destination Segment is a company.
+        texts = re.sub(r'(?m)^ "connection\.kind\.segment".*', "", texts)
+        texts = re.sub(r'(?m)^ "(segment[."]|groups\.save"|tier\.segments").*|^ "[^"]*":|\{\w+\}|rfmd fit|ladders:', "", texts)
         found = re.findall(r"(?i)\b(?:segment\w*|ladders?|rungs?|(?:re)?fit(?:ted)?)\b|拟合|等级|层级|有风险的", texts)
         expect(not found, f"{language} says {found}")
 
