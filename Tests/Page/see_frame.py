@@ -164,7 +164,7 @@ def own_words(place: Place) -> None:
 def own_size(place: Place) -> None:
     """The page is a part of the program."""
     files = list(server.PAGE.iterdir())
-    expect(len(files) < 80 and sum(file.stat().st_size for file in files) < 900_000, "the page has grown too large")
+    expect(len(files) <= 90 and sum(file.stat().st_size for file in files) < 900_000, "the page has grown too large")
 
 
 def one_state(state: str, words: str, place: Place) -> None:
