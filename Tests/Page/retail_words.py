@@ -71,13 +71,22 @@ def check_potential(visit: Visit, shop: Shop) -> None:
     expect(f"including {len(silent)} who no longer" in rule, f"{len(silent)} are silent, but Potential reads {rule!r}")
 
 
+def was_lost_once(shop: Shop, customer: dict) -> bool:
+    """Each of the two ladders has one such change. A new model may bring a customer back for some days."""
+    rows = json.loads(response(shop, f"changes?limit=50&customer={customer['customer_id']}"))["rows"]
+    losses = [row for row in rows if {"lost", "churned"} & {row.get("from"), row.get("to")}]
+    return len(losses) == 2
+
+
 def check_customers(visit: Visit, shop: Shop) -> None:
     """A customer has one warning and is Lost once, and their page has no jargon."""
     warned = max(customers(shop, "orders_total > 1"), key=lambda row: len(row["warnings"]))
     expect(len(warned["warnings"]) > 1, "no customer has two warnings")
     row = list_row(visit, warned)
     expect(sum(name.title() in row for name in warned["warnings"]) == 1, f"{warned['warnings']} are shown as {row!r}")
-    lost = customers(shop, 'tier == "lost" && lifecycle == "churned" && orders_total == 1')[0]
+    candidates = customers(shop, 'tier == "lost" && lifecycle == "churned" && orders_total == 1')
+    lost = next((row for row in candidates if was_lost_once(shop, row)), None)
+    expect(lost, "nobody was lost just once")
     expect(list_row(visit, lost).count("Lost") == 1, f"the list shows {visit.text('tbody tr')!r}")
     text = customer_page(visit, lost)
     expect("order least often" in text and "no new order" in text, f"the customer's page shows {text!r}")
