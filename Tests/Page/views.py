@@ -134,6 +134,8 @@ def main() -> int:
         options.pictures.mkdir(parents=True, exist_ok=True)
     if isOwn:
         own = server.start()
+        # The stand-in works out its past on the first request, which outlasts a browser's patience on a busy machine.
+        server.answer("overview", {}, None, None, "")
         threading.Thread(target=own.serve_forever, daemon=True).start()
         options.url = f"http://127.0.0.1:{own.server_port}/enter?token={server.TOKEN}"
     waiting: queue.SimpleQueue[tuple[str, Look]] = queue.SimpleQueue()
