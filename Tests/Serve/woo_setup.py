@@ -8,7 +8,7 @@ from datetime import datetime
 from adding import ask_cockpit
 from first_start import LINK, serving_at_terminal
 from health import await_health
-from processes import ROOT, request
+from processes import request
 from pulled_shop import ANN, BEN, CY, ERASURE, TOPIC, PulledShop, buyer, fill_for_a_fit
 from served_shop import TOKEN, WELCOME, Shop, empty_folder, expect, expect_words, temporary_shop
 from silence import actions, instant
@@ -156,9 +156,8 @@ def win_back_through_klaviyo(woo: PulledShop, command: str) -> None:
     woo.pass_time_until("a win-back", has_arrived, step=120)
 
 
-def test_the_readme_reaches_a_win_back(shop: Shop) -> None:
-    serve, add = re.findall(r"^rfmd ((?:serve|add) .*?) +#", (ROOT / "README.md").read_text(), re.M)[:2]
-    expect(serve, "serve https://shop.example")
+def test_a_terminal_reaches_a_win_back(shop: Shop) -> None:
+    """Tests/Page/owned.py takes the README's way, through the browser."""
     with PulledShop(shop, moves_time=True) as woo, empty_folder(shop):
         fill_for_a_fit(woo)
         with serving_at_terminal(shop, woo.url) as terminal:
@@ -170,7 +169,7 @@ def test_the_readme_reaches_a_win_back(shop: Shop) -> None:
             expect_words(shop.config.read_text(), "trashed_orders: remove", "anonymised_orders: erase")
             shop.ports["daemon"] = int(re.search(r"^http: .*:(\d+)", shop.config.read_text(), re.M)[1])
             woo.await_ledger()
-            win_back_through_klaviyo(woo, add)
+            win_back_through_klaviyo(woo, "add destination klaviyo --set events=tier")
 
 
 def test_beside_webhooks(shop: Shop) -> None:
