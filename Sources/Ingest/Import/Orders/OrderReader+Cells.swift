@@ -189,7 +189,8 @@ extension OrderReader {
         var (isPaid, isPartlyRefunded) = (false, false)
         for column in meanings.columns {
             guard let status = statedStatus(row, column) else { continue }
-            if status == .sale && columns.paymentStatuses.contains(column) { isPaid = true }
+            // The user may count unpaid invoices, but that does not make a draft paid.
+            if status == .sale && columns.paymentStatuses.contains(column) && !saysUnpaid(row, column) { isPaid = true }
             if status.precedence > prevailingStatus?.precedence ?? -1 { prevailingStatus = status }
         }
         for column in columns.statuses where !row[column].isEmpty && !row[column].isSpreadsheetError {
@@ -243,6 +244,13 @@ extension OrderReader {
             && !isCancelledByRemark(row)
     }
 
+    private func saysUnpaid(_ row: Row, _ column: Int) -> Bool {
+        let text = row.text(column)
+        if let known = unpaidCache[text] { return known }
+        unpaidCache[text] = StatusWords.meaning(text) == .open
+        return unpaidCache[text] == true
+    }
+
     /// Returns whether the paid or owed column shows that nothing has been paid.
     private func isUnpaid(_ row: Row) -> Bool {
         guard columns.paid ?? columns.owed != nil, let amount = columns.mainAmount else { return false }
@@ -253,11 +261,7 @@ extension OrderReader {
         {
             return false
         }
-        if meanings.columns.contains(where: {
-            meanings.of(row, $0) == .sale && StatusWords.meaning(row.text($0)) == .open
-        }) {
-            return false
-        }
+        if meanings.columns.contains(where: { meanings.of(row, $0) == .sale && saysUnpaid(row, $0) }) { return false }
         func isNonzero(_ column: Int) -> Bool? { CellAmount.shape(row[column])?.isNonzero }
         guard isNonzero(amount) == true, !row.hasMinus(amount) else { return false }
         if let paid = columns.paid, isNonzero(paid) == false { return true }

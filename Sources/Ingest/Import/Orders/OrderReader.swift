@@ -49,6 +49,8 @@ final class OrderReader {
     var statusCache: [Int: [String: OrderStatus?]] = [:]
     /// The results of `StatusWords.statusOfUnfulfilledReturn`, by the cell's text.
     var unfulfilledReturnCache: [String: OrderStatus?] = [:]
+    /// Whether a value to which the user has given a meaning is a word for an unpaid order, by the cell's text.
+    var unpaidCache: [String: Bool] = [:]
     /// The cell of each column that was last read as a customer id, and that id. An order's rows repeat the cell.
     var lastIdentifiers: [(cell: String, id: String?)]
     /// Whether the statuses are order states rather than document types such as `Sale` and `Refund`.

@@ -143,6 +143,8 @@ package enum StatusWords {
         // The order still counts if its refund was refused or the shop won the chargeback.
         if hasReturnWord, refusalWords.match(phrase) { return .sale }
         let meaning = meaning(phrase: phrase)
+        let isReturnedOrder = meaning == .returned || meaning == .refund && !creditNoteWords.match(phrase)
+        if isReturnedOrder, partialWords.match(phrase) { return .partlyReturned }
         // An order that is waiting for shipment has been paid, unless the status also mentions payment.
         let awaitsShipment = meaning == .open && shippingWords.match(phrase) && !paymentWords.match(phrase)
         return awaitsShipment ? .sale : meaning
@@ -235,7 +237,13 @@ package enum StatusWords {
         """)
     private static let reversedRefundWords = stems(
         "dispute reversal, dispute reversed, chargeback reversal, chargeback reversed, refund failure")
-    private static let partialWords = stems("partial, partly, teilweise")
+    private static let partialWords = stems(
+        """
+        partial, partly, teilweise, parcial, partiel, parzial, gedeeltelijk, =deels, czesciow, castecn, delvis, osittai, \
+        kismi, kismen, sebagian, частичн, частков, 部分, 一部, 부분, บางส่วน
+        """)
+    /// A partial credit note is still a refund of its own amount.
+    private static let creditNoteWords = stems("credit, kredit, gutschrift, avoir, rectificativ, abono, korrektur, 红字")
     private static let refusalWords = stems(
         "declin, reject, denied, refund failed, return failed, abgelehnt, refus, rechaz, rifiut, =won, gewonnen")
     private static let paymentWords = stems(
