@@ -15,6 +15,8 @@ struct SkippedTable {
     var matchCount = 0
     /// The number of rows in the table.
     var rows = 0
+
+    var refusal: Refusal { Refusal(FileProblem(.columns, table.name), "\(table.name): \(reason)", asking: questions) }
 }
 
 extension Importer {
@@ -91,9 +93,7 @@ extension Importer {
                     ? objection(
                         to: skipped, isBesideOrders: tables.contains { $0.file == file && $0.columns != nil },
                         isBesideJoin: tables.contains { !$0.table.orderTables.isEmpty })
-                    : Refusal(
-                        FileProblem(.columns, table.name), "\(table.name): \(skipped.reason)", asking: skipped.questions
-                    )
+                    : ShiftedCells.refusal(for: table) ?? skipped.refusal
                 guard let refusal else {
                     skipped.rows = try table.countRows()
                     skippedTables.append(skipped)
@@ -116,6 +116,7 @@ extension Importer {
     }
 
     private func missingHeader(in file: any ImportFile, isAlone: Bool) -> Refusal {
+        if isAlone, let shifted = ShiftedCells.refusal(for: file) { return shifted }
         let question = choices.question(
             about: file.shortName, labelled: file.shortName, among: isAlone ? [] : [.ignored])
         return Refusal(
@@ -131,16 +132,14 @@ extension Importer {
         let table = skipped.table
         let finder = ColumnFinder(table: table, choices: choices, refusals: Refusals())
         if table.isQuotationOrCartTable || table.lentColumn != nil { return nil }
-        let refusal = Refusal(
-            FileProblem(.columns, table.name), "\(table.name): \(skipped.reason)", asking: skipped.questions)
-        if choices.role(of: table) == .orders { return refusal }
+        if choices.role(of: table) == .orders { return skipped.refusal }
         let namesOrders = !finder.orderReferences.isEmpty && skipped.kind != .customers
         if namesOrders && finder.mayListRefunds {
             return choices.refusal(
                 table, "it has no orders, but its name or some of its rows suggest refunds", or: [.refunds, .ignored])
         }
         if isBesideOrders || skipped.kind != .unclear { return nil }
-        if !table.orderTables.isEmpty { return refusal }
+        if !table.orderTables.isEmpty { return skipped.refusal }
         // Namesakes keep a table such as `clientes.csv` from having one row for each customer.
         let title = ColumnName(Table.distinctiveWords(of: table.ownName).joined(separator: " "))
         let mentionsSales = table.columns.contains { $0.hasAny([.order, .invoice, .transaction]) }

@@ -5,7 +5,7 @@ package struct FileProblem: Equatable, Sendable {
     /// Problems share a kind if they have the same remedy. The page's catalogues have it under `fault.KIND`.
     package enum Kind: String, Sendable {
         case format, damaged, size, quotes, columns, cell, digits, swapped, currency, cents, duplicate
-        case join, overlap, refunds, empty, answers, rate
+        case join, overlap, refunds, empty, answers, rate, shifted
     }
 
     package let kind: Kind

@@ -1,5 +1,6 @@
 // Reads the rows below an order whose product mentions a total. `Order total` adds up the rows above it, whereas
-// `Shipping total` and `Total Care Shampoo` are further items. Unless the sum shows which it is, the import asks.
+// `Shipping total` and `Total Care Shampoo` are further items. The import asks only if neither the sum nor the form of
+// the table's other items shows which it is.
 import Guesser
 import Tables
 
@@ -12,7 +13,9 @@ extension OrderReader {
         else { return false }
         let stated = meanings.of(row, product)
         let isSum = amount == ledger.orders[lastOrder].amount.sum || sectionStarts.contains(runningTotal &- amount)
-        if stated == .nothing || stated == nil && isSum {
+        let mayBeItem =
+            hasUndatedItems || ColumnName(row.text(product)).hasAny([.shipping, .tax, .discount, .otherAmount])
+        if stated == .nothing || stated == nil && (isSum || !mayBeItem) {
             sectionStarts.insert(runningTotal)
             return true
         }
@@ -26,5 +29,16 @@ extension OrderReader {
                 "\(table.name): '\(label)' in '\(name)' may be a total or an item of the order above it: choose with "
                     + question.advice, asking: [question]))
         return false
+    }
+}
+
+extension Table {
+    /// Returns whether some items leave out their order's date. If none does, a row without a date is no item.
+    func hasUndatedItems(_ columns: Columns) -> Bool {
+        guard let product = columns.product else { return false }
+        return sample.contains { row in
+            !row[product].isEmpty && columns.times.allSatisfy { row[$0].isEmpty }
+                && !Vocabulary.mentionsTotal(row[product]) && !Vocabulary.isFooterLabel(row[product])
+        }
     }
 }

@@ -34,6 +34,7 @@ final class OrderReader {
     var sectionStarts: Set<Int64> = [0]
     /// The products that mention a total, but are not the sum of the rows above them.
     var doubtfulTotals: Set<String> = []
+    private(set) lazy var hasUndatedItems = table.hasUndatedItems(columns)
     /// Whether there has been a footer since the last row with a time or an order number.
     private var isInFooter = false
     /// The index of the previous row's order.
