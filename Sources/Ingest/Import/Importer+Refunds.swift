@@ -25,7 +25,7 @@ extension Importer {
     private func prepare(refunds table: Table, beside orders: [TableEvidence]) throws(Refusal) -> TableEvidence {
         let finder = ColumnFinder(table: table, choices: choices, refusals: refusals)
         var key = orderReference(in: finder)
-        var amount = try finder.refundAmount(key: key)
+        var amount = try refundAmount(in: finder, key: key, beside: orders)
         let count = finder.returnedQuantity
         let listsItems =
             amount == nil && choices.role(of: table) != .fullRefunds && (count != nil || !finder.itemReferences.isEmpty)
@@ -61,6 +61,23 @@ extension Importer {
         columns.listsPayments = !orders.isEmpty && orders.allSatisfy(\.columns.listsPayments)
         if listsItems { columns.quantity = count }
         return try TableEvidence(extended, columns, environment.progress)
+    }
+
+    /// A credit note that names no order has only amounts of its own. If several could be the refund, it is the one
+    /// that the orders are read by.
+    private func refundAmount(in finder: ColumnFinder, key: Int?, beside orders: [TableEvidence]) throws(Refusal)
+        -> Columns.Amount?
+    {
+        do { return try finder.refundAmount(key: key) } catch {
+            let namesakes = orders.compactMap { order -> Int? in
+                guard case .column(let amount) = order.columns.amount else { return nil }
+                return finder.table.column(named: order.table.columns[amount].text)
+            }
+            guard key == nil, let column = namesakes.first,
+                error.questions.contains(where: { $0.choices.contains { $0.name == finder.names[column].text } })
+            else { throw error }
+            return .column(column)
+        }
     }
 
     private func isInCents(_ column: Int, of table: Table) -> Bool {

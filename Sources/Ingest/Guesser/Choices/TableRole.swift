@@ -66,7 +66,10 @@ extension ImportChoices {
         _ table: Table, _ problem: String, or roles: [TableRole], columns: Question? = nil,
         kind: FileProblem.Kind = .refunds
     ) -> Refusal {
-        let roles = question(about: table.ownName, labelled: table.name, among: roles)
+        // A table that was taken for refunds may be the orders, so leaving it out must not be the only answer.
+        let finder = ColumnFinder(table: table, choices: self, refusals: Refusals())
+        let mayBeOrders = roles == [.ignored] && columns == nil && finder.hasCustomerAndTime && finder.hasAmount
+        let roles = question(about: table.ownName, labelled: table.name, among: roles + (mayBeOrders ? [.orders] : []))
         var question = columns ?? roles.about(table)
         if columns != nil { question.choices += roles.choices }
         return Refusal(
