@@ -52,6 +52,7 @@ package struct EarlierOrderSearch {
         loaded?.intake = stored
         var ids = orders.union(stored.owners.values.flatMap(\.keys))
         var hasReadTopic = false
+        var storedAsWritten: Set<String> = []
         let aliases = stored.aliases
         found.survivor = { String(decoding: aliases.survivor(of: Array($0.utf8)), as: UTF8.self) }
         let requested = Set(customers.map(found.survivor))
@@ -68,6 +69,10 @@ package struct EarlierOrderSearch {
             var idsByKey = Dictionary(ids.map { (shard.key(ofOrder: $0), $0) }) { $1 }
             for ordinal in 0..<shard.customers.customerCount {
                 let customer = shard.customers.withID(ordinal) { String(decoding: $0, as: UTF8.self) }
+                // Releases up to 0.6.0 kept no-break spaces, and a stored id must not change.
+                let plain = IDSpelling.withPlainSpaces(customer).map { IDSpelling.customer($0, isPhone: false) }
+                if let plain { found.spellings[plain] = customer }
+                if plain == nil && requested.contains(customer) { storedAsWritten.insert(customer) }
                 for key in engine.orderKeys(of: ordinal) {
                     if !hasReadTopic && idsByKey[key] == nil {
                         hasReadTopic = true
@@ -76,7 +81,8 @@ package struct EarlierOrderSearch {
                         for id in imported { idsByKey[shard.key(ofOrder: id)] = id }
                     }
                     guard let id = idsByKey[key], let order = engine.storedOrder(key, of: ordinal),
-                        period?.contains(order.time) == true || requested.contains(customer) || orders.contains(id)
+                        period?.contains(order.time) == true || requested.contains(plain ?? customer)
+                            || orders.contains(id)
                     else { continue }
                     var earlier = EarlierOrder(
                         id: id, customer: customer, time: order.time, updatedAt: order.importedAt ?? order.time,
@@ -91,6 +97,7 @@ package struct EarlierOrderSearch {
                 }
             }
         }
+        for customer in storedAsWritten { found.spellings[customer] = nil }
         return found
     }
 

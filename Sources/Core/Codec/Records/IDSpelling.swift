@@ -24,8 +24,9 @@ package enum IDSpelling {
     }
 
     /// Extracts the address from `mailto:ann@x.org` and `Ann Weber <ann@x.org>`, turns `+49 151 1234567` into
-    /// `+491511234567`, and collapses repeated spaces in a name.
+    /// `+491511234567`, and collapses repeated spaces in a name. A no-break space counts as a space.
     package static func normalised(_ text: String, _ isPhone: Bool) -> String {
+        let text = withPlainSpaces(text) ?? text
         guard text.utf8.contains(where: { [0x20, 0x3A, 0x28, 0x2D, 0x2F, 0x3C].contains($0) }) else { return text }
         if text.contains("@") { return text.bareAddress }
         if text.first == "+" || text.hasPrefix("0"), text.allSatisfy({ $0.isWholeNumber || "+ -()/.".contains($0) }) {
@@ -35,6 +36,15 @@ package enum IDSpelling {
             }
         }
         return text.split(separator: " ").joined(separator: " ")
+    }
+
+    /// Replaces the no-break spaces of a text. Returns nil if it has none.
+    package static func withPlainSpaces(_ text: String) -> String? {
+        func isNoBreak(_ scalar: Unicode.Scalar) -> Bool {
+            scalar == "\u{A0}" || scalar == "\u{2007}" || scalar == "\u{202F}"
+        }
+        guard text.unicodeScalars.contains(where: isNoBreak) else { return nil }
+        return String(String.UnicodeScalarView(text.unicodeScalars.map { isNoBreak($0) ? " " : $0 }))
     }
 
     /// Removes the fraction that a spreadsheet adds to a numeric id, as in `17850.0` and `17850,0`.

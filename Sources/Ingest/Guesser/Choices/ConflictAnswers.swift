@@ -3,7 +3,7 @@ import Tables
 
 package struct ConflictAnswers: Sendable {
     package enum Kind: String, CaseIterable, Sendable {
-        case zone, grouping, number, buyer, rewritten, repeated
+        case zone, grouping, number, buyer, rewritten, repeated, renumbered
     }
 
     package private(set) var isSame: [Kind: Bool] = [:]

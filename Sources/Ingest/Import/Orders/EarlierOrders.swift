@@ -16,6 +16,8 @@ package struct EarlierOrder {
         package var orders: [EarlierOrder]
         /// Returns the id that rfmd has merged a customer into.
         package var survivor: (String) -> String = { $0 }
+        /// The stored customer ids that have a no-break space, by the id that the import now makes of them.
+        package var spellings: [String: String] = [:]
         /// True if earlier files are known, and none had these columns.
         package var isLayoutNew = false
         /// The time up to which any shard has orders.
@@ -105,6 +107,9 @@ struct EarlierOrders {
             return
         }
         (isLayoutNew, endOfHistory) = (found.isLayoutNew, found.endOfHistory)
+        ledger.respellCustomers { id in
+            found.spellings[prefixes.customer(id)].map { String($0.dropFirst(prefixes.customer(id).count - id.count)) }
+        }
         found.orders.removeAll { !$0.id.hasPrefix(prefixes.order("")) }
         if found.orders.isEmpty { return }
         // Sorting the indexes spares the copying of large values.
@@ -127,13 +132,13 @@ struct EarlierOrders {
         pairing.alignRefunds(of: &found.orders, people, prefixes)
         (conflicts, updateTimes) = (pairing.conflicts, pairing.updateTimes)
         // An answer changes what the later steps find, so the questions come one at a time.
-        if answers.asks, let question = conflicts.open.first(where: \.asks)?.question {
-            throw Refusal(question.text, asking: [question])
+        if let conflict = conflicts.open.first(where: { $0.stops || $0.asks && answers.asks }) {
+            throw conflict.refusal
         }
         pairing.assignIDs(among: old)
         keepUpdateTimes(pairing, found.exportTimes)
         findSkippedRefunds(found, ledger, people, prefixes)
-        let returners = Set(customers.map(found.survivor))
+        let returners = Set(customers.map { found.survivor(found.spellings[$0] ?? $0) })
         enter(found, pairing, edges, people, prefixes) {
             returners.contains($0.customer) || named.contains($0.id)
         }

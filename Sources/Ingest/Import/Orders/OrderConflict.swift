@@ -22,6 +22,7 @@ package struct OrderConflict: Sendable {
             case .buyer: "the number, the time and the amount of another buyer's earlier order"
             case .rewritten: "the number and the buyer of an earlier order, with another day and another amount"
             case .repeated: "an earlier sale or refund without a number, although the files hardly overlap"
+            case .renumbered: "an earlier order's buyer, time and amount under another number, as after a renumbering"
             }
         return "In \(count.counted("case")), the files have \(resemblance). For example, they have '\(new.id)' of "
             + "\(new.person) at \(CivilTime.text(new.time)), and rfmd has '\(old.id)' of \(old.person) at "
@@ -37,6 +38,13 @@ package struct OrderConflict: Sendable {
         return "Warning: \(finding) \(advice), send the files with "
             + "--earlier \(kind.rawValue)=\(other). If they have been sent without it, first take them back with "
             + "'rfmd undo', or on Kafka from a backup\n"
+    }
+
+    /// Whether even a script must answer. After a renumbering, a wrong guess would change or repeat every later order.
+    var stops: Bool { kind == .renumbered }
+
+    var refusal: Refusal {
+        Refusal(stops ? "\(question.text) Pass \(question.advice)" : question.text, asking: [question])
     }
 
     package var question: Question {

@@ -1,5 +1,6 @@
 // The ledger of an import, which collects the orders and returns from all tables as their rows are read. Memory use
 // grows with the number of orders, not with the size of the files.
+import Codec
 import Guesser
 import Intake
 import Model
@@ -199,7 +200,13 @@ final class OrderLedger {
     func index(ofCustomer id: String) -> Int32? { customerIndexes[OrderLedger.key(id)] }
 
     /// Returns the lookup key for an id. Personal names, which contain a space, are compared case-insensitively.
-    static func key(_ id: String) -> String { id.utf8.contains(0x20) ? id.lowercased() : id }
+    static func key(_ id: String) -> String {
+        let id = IDSpelling.withPlainSpaces(id) ?? id
+        return id.utf8.contains(0x20) ? id.lowercased() : id
+    }
+
+    /// Gives customers the spellings under which rfmd has stored them. `stored` returns nil to keep an id.
+    func respellCustomers(_ stored: (String) -> String?) { customers = customers.map { stored($0) ?? $0 } }
 
     /// Replaces each order's customer id with the customer's main id, if it is an alias (see `addAlias`). Some tables
     /// give only an e-mail address, and others link that address to a customer id. `appliesToTable` selects the tables

@@ -41,8 +41,10 @@ extension OrderPairing {
         func setID(of item: Item, to id: String) {
             if id == item.id { return }
             ledger.orders[item.index].id = id
-            // A webhook may still report the order by its number.
-            if item.isNumbered && !isJoinedLater(item) && table(of: item).mayHaveOnlyNumbers {
+            // A webhook may still report the order by its number, but a voucher's new number is another order's id.
+            if item.isNumbered && !isJoinedLater(item) && table(of: item).mayHaveOnlyNumbers
+                && !renumbered.contains(item.index)
+            {
                 ledger.names.numbers[Int32(item.index)] = SaleReport.plain(item.number)
             }
         }

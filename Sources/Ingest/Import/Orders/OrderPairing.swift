@@ -7,6 +7,7 @@
 //     what agrees                 what differs   further condition            result
 //     buyer, number, time, amount                no number, a lone repeat     question `repeated`
 //     buyer, number, time, amount                                             same order
+//     buyer, time, amount         number         the numbers have moved on    question `renumbered`
 //     buyer, day, the day's sum   the orders     most orders of these days    question `grouping`
 //     buyer, number, time         amount                                      same order
 //     buyer, day, amount          time           no number, one side at noon  question `zone`
@@ -46,6 +47,8 @@ struct OrderPairing {
     private(set) var replaced: [Item] = []
     /// The files' orders that take over a stored order from another buyer, by ledger index.
     private(set) var moved: Set<Int> = []
+    /// The files' orders whose number has changed since they were stored, by ledger index.
+    private(set) var renumbered: Set<Int> = []
     /// The update times that corrected orders need to win over the stored ones, by ledger index.
     private(set) var updateTimes: [Int: Int64] = [:]
     /// How much older a corrected zone or time column can make an order's export seem, in ms and by ledger index.
@@ -77,6 +80,8 @@ struct OrderPairing {
         (self.new, self.old, self.stored) = (new, old, stored)
         (self.ledger, self.tables, conflicts) = (ledger, tables, OrderConflicts(answers: answers))
         offset = Int64(new.last.map { ledger.orders[$0.index].offsetQuarterHours } ?? 0) * Order.quarterHour
+        pairEqualOrders(cancelled: false)
+        pairRenumberedOrders()
         // An earlier regrouping has left ids with other amounts and cancelled ones, which must not hide the next.
         pairAtEqualTimes(cancelled: false)
         pairOrdersWithoutTimeOfDay()
@@ -87,11 +92,34 @@ struct OrderPairing {
         for item in dropped { ledger.orders[item.index].isReplaced = true }
     }
 
-    private mutating func pairAtEqualTimes(cancelled: Bool) {
+    private mutating func pairEqualOrders(cancelled: Bool) {
         accept(
             find(
                 by: { Key(number: $0.number, person: $0.person, amount: $0.amount) },
                 where: { stored[$1.index].isCancelled == cancelled }))
+    }
+
+    /// Tally renumbers the later vouchers when one is inserted or deleted. Orders then recur under their neighbours'
+    /// numbers. A second till also clashes with stored numbers, but few of its sales equal a stored one.
+    private mutating func pairRenumberedOrders() {
+        func isVoucher(_ item: Item) -> Bool { item.isNumbered && !isJoinedLater(item) }
+        let found = find(
+            by: { Key(person: $0.person, amount: $0.amount) },
+            where: { isVoucher($0) && $1.isNumbered && counts($1) })
+        guard !found.isEmpty else { return }
+        let clashes = Set(new.filter(isVoucher).map(\.number)).intersection(old.filter(counts).map(\.number))
+        let explained = found.count { clashes.contains($0.new.number) || clashes.contains($0.old.number) }
+        // Without a clash, only the user's answer tells a renumbered order from a second, equal one.
+        let isLikely = explained > 0 && explained * 2 >= clashes.count
+        guard isLikely || conflicts.answers.isSame[.renumbered] != nil,
+            conflicts.isSame(.renumbered, found, assuming: true)
+        else { return }
+        accept(found)
+        renumbered = Set(found.map { $0.new.index })
+    }
+
+    private mutating func pairAtEqualTimes(cancelled: Bool) {
+        pairEqualOrders(cancelled: cancelled)
         // An order that was corrected still has the id of its first reading.
         accept(
             find(
