@@ -1,8 +1,8 @@
 // Shows what the rows of an upload were taken to mean, and lets the manager correct or confirm it (docs/orders/import.md).
-import { h, t, card, totalMoney, expander, plainTable } from './ui.js';
+import { h, t, translation, card, totalMoney, expander, plainTable } from './ui.js';
 import { dropDown } from './selection.js';
 import { tableName } from './source.js';
-import { formAnswers, questionField } from './upload-questions.js';
+import { ROLES, formAnswers, questionField } from './upload-questions.js';
 
 /** @type {(words: string, ...parts: *) => HTMLElement} */
 export const folded = (words, ...parts) =>
@@ -10,9 +10,17 @@ export const folded = (words, ...parts) =>
 
 /** @type {(label: string, option: string, present: string, answers: Object<string, string[]>) => HTMLElement} */
 function correction(label, option, present, answers) {
-  const entry = name => [JSON.stringify(name === present ? [] : answers[name]), t(`answer.${option}.${name}`)],
+  // A column of the file has no translation, and keeps its name.
+  const entry = name => [JSON.stringify(name === present ? [] : answers[name]), translation(`answer.${option}.${name}`) ?? name],
     names = new Set([...Object.keys(answers), present]);
   return dropDown({ name: 'correction', 'aria-label': label }, [...names].map(entry), '[]', () => null);
+}
+
+/** @type {(column: {option: string, value: string, choices: {name: string, answers: string[]}[]}) => HTMLElement} */
+function mainColumn({ option, value, choices }) {
+  const label = t(`role.${ROLES[option] ?? option}`),
+    answers = Object.fromEntries(choices.map(each => [each.name, each.answers]));
+  return h('div', { class: 'main-column' }, h('span', {}, label), correction(label, option, value, answers));
 }
 
 /** @type {(column: {name: string, values: Object[]}) => HTMLElement} */
@@ -26,32 +34,22 @@ function valuesTable({ name, values }) {
   return plainTable(name, columns, values);
 }
 
-/** @type {(meaning: Object, reading: {tables: Object[]}) => HTMLElement} */
-function unreadTable({ table: label, amount, unread }, { tables }) {
+/** @type {(meaning: Object, reading: {tables: Object[]}) => ?HTMLElement} Lets the amount be a sum of columns. */
+function sumTable({ table: label, amount, unread }, { tables }) {
   // A sum replaces the whole amount, so it would lose a quantity, or a discount that the formula does not name.
   const isLost = ({ name, roles }) => roles.includes('amount') && !amount.includes(name),
-    isFixed = amount.includes(' × ') || tables.some(each => each.name === label && each.columns.some(isLost));
+    isFixed = amount.includes(' × ') || tables.some(each => each.name === label && each.columns.some(isLost)),
+    terms = unread.filter(({ name }) => !/^#\d+$/.test(name));
+  if (isFixed || !terms.length) return null;
   const use = ({ name }) => {
-    if (isFixed || /^#\d+$/.test(name)) return t('role.none');
     const options = [['', t('role.none')], [` + ${name}`, t('rows.add')], [` - ${name}`, t('rows.subtract')]];
     return dropDown({ name: `amount=${amount}`, 'aria-label': name }, options, '', () => null);
   };
   const columns = [
-    { head: t('rows.unread'), cell: ({ name }) => h('bdi', {}, name) },
-    { head: t('rival.total'), num: true, cell: ({ sum }) => Number(sum).toLocaleString(document.documentElement.lang) },
+    { head: t('reading.names'), cell: ({ name }) => h('bdi', {}, name) },
     { head: t('reading.role'), cell: use },
   ];
-  return plainTable(t('rows.unread'), columns, unread);
-}
-
-/** @type {(answers: string[], read: (answers: string[]) => void) => ?HTMLElement} For what no drop-down can reverse. */
-function undoButtons(answers, read) {
-  const buttons = Object.entries({ amount: / [+-] /, order: /=(none|customer-day)$/ }).flatMap(([option, pattern]) => {
-    const last = answers.filter(answer => answer.startsWith(`${option}=`)).pop() ?? '',
-      onclick = () => read(answers.filter(answer => answer !== last));
-    return pattern.test(last) ? [h('button', { type: 'button', class: 'button', onclick }, t(`rows.undo.${option}`))] : [];
-  });
-  return buttons.length ? h('div', { class: 'tags undo-answers' }, buttons) : null;
+  return folded(t('rows.sum'), plainTable(t('rows.sum'), columns, terms));
 }
 
 /** @type {() => HTMLElement} */
@@ -62,30 +60,31 @@ function zoneField() {
 
 /** @type {(meaning: Object, reading: Object) => HTMLElement} */
 function meaningCard(meaning, reading) {
-  const { table: name, order, amount, columns, unread } = meaning,
-    others = columns.filter(column => !column.is_status),
-    numbers = reading.tables.find(each => each.name === name)?.columns.find(({ roles }) => roles.includes('order')),
-    groupings = { none: ['order=none'], 'customer-day': ['order=customer-day'] },
-    line = (role, text) => h('p', {}, t(`role.${role}`), t('colon'), h('b', {}, h('bdi', {}, text)));
+  const others = meaning.columns.filter(column => !column.is_status);
   return card(
-    { title: t('rows.title'), note: tableName(name), kind: 'reading row-meaning' },
-    line('amount', amount),
-    order === 'number' && numbers && line('order', numbers.name),
-    correction(t('answer.order'), 'order', order === 'row' ? 'none' : order, groupings),
-    columns.filter(column => column.is_status).map(valuesTable),
-    unread.length > 0 && unreadTable(meaning, reading),
+    { title: t('rows.title'), note: tableName(meaning.table), kind: 'reading row-meaning' },
+    meaning.main_columns.map(mainColumn),
+    meaning.columns.filter(column => column.is_status).map(valuesTable),
+    sumTable(meaning, reading),
     others.length > 0 && folded(t('rows.others'), others.map(valuesTable)),
   );
 }
 
+/** @type {(result: {total_after_refunds: string, top_customer?: {customer_id: string, orders: number}}) => Array} */
+const outcome = ({ total_after_refunds: total, top_customer: top }) => [
+  h('p', {}, t('rows.total', { total: totalMoney(total) })),
+  top && h('p', {}, t('rows.top', { customer: top.customer_id, n: top.orders })),
+];
+
 /** @type {(result: Object, values: FormData) => string[]} The answers for all that the manager has changed. */
 function corrections({ meaning, questions }, values) {
+  const chosen = values.getAll('correction').flatMap(text => JSON.parse(text)),
+    chosenAmount = chosen.findLast(answer => answer.startsWith('amount=')),
+    zone = values.get('zone').trim();
   const sums = [...new Set(meaning.map(({ amount }) => `amount=${amount}`))].flatMap(formula => {
     const terms = [...new Set(values.getAll(formula))].join('');
-    return terms ? [formula.replaceAll(' − ', ' - ') + terms] : [];
+    return terms ? [(chosenAmount ?? formula).replaceAll(' − ', ' - ') + terms] : [];
   });
-  const chosen = values.getAll('correction').flatMap(text => JSON.parse(text)),
-    zone = values.get('zone').trim();
   return [...formAnswers(questions, values), ...chosen, ...sums, ...(zone ? [`zone=${zone}`] : [])];
 }
 
@@ -94,10 +93,8 @@ function corrections({ meaning, questions }, values) {
  * @type {(upload: Object, read: (answers: string[]) => void, confirm: () => void, cancel: HTMLElement) => HTMLElement}
  */
 export function confirmationForm({ result, answers, known_layout: isKnown }, read, confirm, cancel) {
-  // A further table without values or numbers, such as one of refunds, has nothing to correct.
-  const shown = result.meaning.filter((each, i) => !i || each.columns.length || each.unread.length),
-    cards = shown.map(each => meaningCard(each, result.reading)),
-    undo = undoButtons(answers, read),
+  // A table of refunds has nothing to correct, and a reading that an older release has stored has no main columns.
+  const cards = result.meaning.filter(each => each.main_columns?.length).map(each => meaningCard(each, result.reading)),
     tick = h('input', { type: 'checkbox', required: true }),
     button = h('button', { class: 'primary' }, t('upload.confirm')),
     changes = event => corrections(result, new FormData(event.currentTarget));
@@ -109,14 +106,15 @@ export function confirmationForm({ result, answers, known_layout: isKnown }, rea
     event.preventDefault();
     return changes(event).length ? read([...answers, ...changes(event)]) : confirm();
   };
-  const question = h('fieldset', { class: 'card' }, h('legend', {}, t('rows.new')), h('label', {}, tick, t('rows.right')));
+  const question = () =>
+    h('fieldset', { class: 'card' }, h('legend', {}, t('rows.new')), outcome(result), h('label', {}, tick, t('rows.right')));
   return h(
     'form',
     { class: 'stack', oninput, onsubmit },
     result.questions.map((each, index) => questionField(each, index, true)),
-    cards.length > 0 && (isKnown ? folded(t('rows.title'), cards, undo) : [cards, undo]),
+    cards.length > 0 && (isKnown ? folded(t('rows.title'), cards, outcome(result)) : cards),
     zoneField(),
-    cards.length > 0 && !isKnown && question,
+    cards.length > 0 && !isKnown && question(),
     h('div', { class: 'buttons' }, cancel, button),
   );
 }

@@ -10,7 +10,7 @@ import { problemBox, reportButton } from './upload-problems.js';
  */
 
 // The options that name a column, and that column's role.
-const ROLES = {
+export const ROLES = {
   buyer: 'customer',
   time: 'time',
   amount: 'amount',

@@ -74,7 +74,7 @@ import Testing
     func aShippedMappingReadsItsReport(name: String, header: String, sale: String, refund: String) throws {
         let rows = "2025-09-14,ann,\(sale),1,30.00\n2025-09-15,bo,\(sale),2,9.00\n2025-09-16,bo,\(refund),3,4.00\n"
         let result = try interview("\(header)\n\(rows)", ["yes"], given: ["currency": "EUR", "mapping": name])
-        #expect(result.screen.contains("2 orders of 2 customers, for EUR 39.00"), "\(result.screen)")
+        #expect(result.screen.contains("2 orders of 2 customers, for EUR 35.00"), "\(result.screen)")
         #expect(result.screen.contains("refund    \(refund): 1 row, EUR -4.00"), "\(result.screen)")
     }
 
@@ -127,8 +127,28 @@ import Testing
 
     @Test func aPlainTableIsConfirmedToo() throws {
         let result = try interview(orders, ["UTC", "EUR"])
-        #expect(result.options == nil && result.screen.contains("a row's amount is total"), "\(result.screen)")
-        #expect(result.screen.contains("2 orders of 2 customers, for EUR 39.00 before refunds. Is this right?"))
+        let lines = "  customer  customer\n  time      date\n  order     order no\n  amount    total\n"
+        #expect(result.options == nil && result.screen.contains(lines), "\(result.screen)")
+        #expect(result.screen.contains("2 orders of 2 customers, for EUR 39.00 after refunds. Is this right?"))
+    }
+
+    @Test func aPlaceholderShowsAsTheTopCustomerAndIsCorrected() throws {
+        let names = ["Not connected", "Not connected", "Not connected", "moth"]
+        let rows = names.enumerated().map { "T\($0),2025-01-1\($0),p\($0)@example.com,\($1),5.00\n" }.joined()
+        let result = try interview(
+            "Transaction ID,Date,Buyer Email,DiscordUsername,Amount\n" + rows, ["customer", "Buyer Email", "yes"],
+            given: ["currency": "EUR"])
+        #expect(result.screen.contains("most orders is 'Not connected', with 3"), "\(result.screen)")
+        #expect(result.screen.contains("4 orders of 4 customers"), "\(result.screen)")
+    }
+
+    @Test func theValuesOfAColumnAreAskedAboutAtOnce() throws {
+        let kinds = ["Sales", "Sales", "Sales", "Payment", "Journal", "Contra", "Sales Order", "Sales Export"]
+        let rows = kinds.enumerated().map { "2025-03-1\($0),c\($0),\($1),V\($0),1\($0).00\n" }.joined()
+        let result = try interview(
+            "Date,Customer,Vch Type,Vch No.,Amount\n" + rows, ["Sales, Sales Export", "", "", "yes"],
+            given: ["currency": "EUR"])
+        #expect(result.screen.contains("4 orders of 4 customers, for EUR 50.00"), "\(result.screen)")
     }
 
     @Test func aVendorsExportNeedsNoConfirmation() throws {

@@ -219,11 +219,13 @@ import Testing
     }
     #endif
 
-    @Test func namedAmountOnlyGetsAWarning() throws {
+    @Test func namedAmountIsOnlyOfferedAnotherColumn() throws {
         var choices = ImportChoices()
         choices.columns[.amount] = "Total"
         let file = MemoryFile(Self.table("Total,Payment", "50,40", "30,30", "20,18"))
-        #expect(try Importer.read([file], choices, currency: "EUR").report.contains("If so, pass --amount 'Payment'"))
+        let importer = try Importer.read([file], choices, currency: "EUR")
+        importer.totalRivals(in: [file], customers: nil)
+        #expect(importer.summary.contains("EUR 88.00 with --amount 'Payment'"), "\(importer.summary)")
     }
 
     @Test(arguments: [

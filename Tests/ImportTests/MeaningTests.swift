@@ -100,7 +100,7 @@ import Testing
         #expect(ImportResults.refusal(text).contains("--amount 'Total - Discount amount' or --amount 'Total'"))
         #expect(try orders(text, [], [.amount: "Total - Discount amount"]) == ["ann 60.00", "bo 9.00"])
         #expect(try orders(text, [], [.amount: "Total − Discount amount"]) == ["ann 60.00", "bo 9.00"])
-        #expect(try read(text.replacing("80.00", with: "60.00")).summary.contains("    Discount amount: 20.00\n"))
+        #expect(try read(text.replacing("80.00", with: "60.00")).total == "EUR 69.00")
     }
 
     @Test func aSumMayHaveEmptyCellsAndRepeatAnOrdersTotal() throws {
@@ -261,10 +261,10 @@ import Testing
     }
 
     @Test func aWarningHasAKindAndAColumn() throws {
-        let rows = "1,2025-03-14,ann,30.00,21.00\n2,2025-03-15,bo,20.00,14.00\n3,2025-03-16,cy,9.00,9.00\n"
-        let warnings = try read("Order,Date,Customer,Total,Xyzzy\n" + rows, [], [.amount: "Total"]).warnings
-        #expect(warnings.first?.kind == .discount)
-        #expect(warnings.first?.column == "Xyzzy")
+        let rows = "1,2025-03-14,ann,30.00,3.00\n2,2025-03-15,bo,20.00,0\n3,2025-03-16,cy,9.00,1.00\n"
+        let warnings = try read("Order,Date,Customer,Amount,Disc Amt\n" + rows).warnings
+        #expect(warnings.first?.kind == .unread)
+        #expect(warnings.first?.column == "Disc Amt")
     }
 
     @Test func aListOfCustomersWithTotalsIsDoubted() throws {

@@ -53,11 +53,13 @@ struct ReadingTests {
     }
 
     @Test(arguments: [("Bottles", 1, "--quantity 'Bottles'"), ("Payment", 80, "--amount 'Payment'")])
-    func weakEvidenceRaisesAWarning(name: String, least: Int, option: String) throws {
+    func weakEvidenceOffersTheOtherReading(name: String, least: Int, option: String) throws {
         let rows = (100..<130).map { "A\($0),2025-01-14,ann,\($0),\(least + $0 % 3)\n" }.joined()
-        let importer = try Importer.read(
-            [MemoryFile("Order,Date,Customer,Order amount,\(name)\n" + rows)], currency: "EUR")
-        #expect(importer.doubts.first?.contains(option) == true)
+        let files = [MemoryFile("Order,Date,Customer,Order amount,\(name)\n" + rows)]
+        let importer = try Importer.read(files, currency: "EUR")
+        importer.totalRivals(in: files, customers: nil)
+        #expect(importer.summary.contains(option), "\(importer.summary)")
+        #expect(importer.doubts.contains { $0.contains(option) } == (name == "Bottles"))
     }
 
     @Test func freightIsAddedToJoinedPricesWithoutAQuantity() throws {
@@ -92,7 +94,7 @@ struct ReadingTests {
         importer.totalRivals(in: files, customers: nil)
         let summary = importer.summary
         #expect(summary.contains("instead of EUR 20000.00\n  EUR 18000.00 with --amount 'Net amount'\n"), "\(summary)")
-        #expect(summary.contains("\nWarning: "), "\(summary)")
+        #expect(!summary.contains("\nWarning: "), "\(summary)")
     }
     #endif
 }

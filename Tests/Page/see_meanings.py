@@ -28,12 +28,21 @@ def column(name: str, values: list[str], *, is_status: bool) -> Answer:
     return {"name": name, "is_status": is_status, "values": listed}
 
 
+def main_column(option: str, value: str, *names: str) -> Answer:
+    choices = [{"name": name, "answers": [f"{option}={name}"]} for name in names]
+    return {"option": option, "value": value, "choices": choices}
+
+
 BOOK = RESULT | {
+    "total_after_refunds": "CNY 9034.25", "top_customer": {"customer_id": "<u>Walk-in", "orders": 412},
     "comparison": COMPARISON | {"is_unfamiliar": True},
     "missing": MISSING,
     "questions": [question("meaning", {"nothing": ["meaning=Net=0=nothing"]}, column="Net", example="0")],
     "meaning": [{
         "table": TABLE, "order": "row", "amount": "Net − Fee",
+        "main_columns": [
+            main_column("buyer", "Party", "Party", "<u>"), main_column("time", "Date", "Date"),
+            main_column("order", "none", "Ref", "customer-day", "none"), main_column("amount", "Net − Fee", "Net")],
         "columns": [column("Type", ["Sales", "<u>"], is_status=True), column("Till", ["A", ""], is_status=False)],
         "unread": [{"name": "Tax", "sum": "1046.65"}, {"name": "Rebate", "sum": "5.00"}],
     }],
@@ -44,18 +53,21 @@ def own_upload_meaning_is_corrected(place: Place) -> None:
     for language, width, stranger in ("en-US", 1280, "none of your customers"), ("zh-CN", 390, "没有任何已有客户"):
         with Visit(place, language, width=width) as visit:
             page, uploads = visit.page, Uploads(visit, state="ready", result=BOOK, known_layout=False)
-            expect_text(visit.open("upload", ".row-meaning"), "main", stranger, "1,200", "233.50", "1,046.65", "S-9")
-            page.click(".row-meaning summary")
+            visit.open("upload", ".row-meaning")
+            expect_text(visit, "main", stranger, "1,200", "233.50", "9,034.25", "<u>Walk-in", "412", "S-9")
+            for summary in page.locator(".row-meaning summary").all():
+                summary.click()
+            expect("1,046.65" not in visit.text(), "the sum of an unread column is shown")
             look(visit, "meaning")
             expect(downloaded(visit, ".download") == BOOK["mapping"], "the mapping is not as it came")
             page.click(".buttons .primary")
             page.check("[name=question-0]")
-            for select, option in {0: 1, 2: 1, 3: 1, 4: 2, 6: 3}.items():
+            for select, option in {0: 1, 2: 1, 5: 1, 6: 1, 7: 2, 9: 3}.items():
                 page.locator(".row-meaning select").nth(select).select_option(index=option)
             page.click(".buttons .primary")
             uploads.finish(".row-meaning", state="ready")
-            wanted = ["meaning=Net=0=nothing", "order=customer-day", "meaning=Type=<u>=refund", "meaning=Till==nothing"]
-            wanted += ["amount=Net - Fee + Tax - Rebate"]
+            wanted = ["meaning=Net=0=nothing", "buyer=<u>", "order=customer-day", "meaning=Type=<u>=refund"]
+            wanted += ["meaning=Till==nothing", "amount=Net - Fee + Tax - Rebate"]
             for added in MISSING["answers_to_cancel"], []:
                 page.click(".missing-orders button")
                 missing = MISSING | {"is_cancelled": bool(added)}
@@ -73,7 +85,7 @@ def own_upload_offers_no_sum_that_loses_a_discount(place: Place) -> None:
     tables = [{"name": TABLE, "columns": [{"name": "Discount", "roles": ["amount"]}]}]
     with Visit(place) as visit:
         Uploads(visit, state="ready", result=BOOK | {"reading": BOOK["reading"] | {"tables": tables}})
-        expect_text(visit.open("upload", ".row-meaning"), ".row-meaning", "Tax", "Sales\n1,200 rows")
+        expect_text(visit.open("upload", ".row-meaning"), ".row-meaning", "Sales\n1,200 rows")
         expect(not visit.page.locator("select[aria-label=Tax]").count(), "the tax can be added")
 
 
@@ -84,18 +96,6 @@ def own_upload_asks_for_a_column_without_blame(place: Place) -> None:
         Uploads(visit, state="asking", result=result, answers=["no-sales=Payment,Receipt"])
         expect_text(visit.open("upload", "fieldset"), "main", "not sure which", "Tally Day Book", "Payment, Receipt")
         expect(not visit.page.locator(".refusal").count(), "an open question is shown as an error")
-
-
-def own_upload_corrections_are_undone(place: Place) -> None:
-    with Visit(place, width=390) as visit:
-        answers = ["amount=Net", "amount=Net - Fee", "order=none"]
-        uploads = Uploads(visit, state="ready", result=BOOK, answers=answers)
-        visit.open("upload", ".row-meaning").page.click("text=another time zone")
-        look(visit, "undo-answers")
-        for _ in range(2):
-            visit.page.click(".undo-answers button")
-            uploads.finish(".row-meaning", state="ready")
-        expect(uploads.current["answers"] == ["amount=Net"], f"the answers are {uploads.current['answers']}")
 
 
 def import_sources() -> dict[str, str]:

@@ -107,6 +107,38 @@ def test_a_till_that_restarts_is_asked_about_once(shop: Shop) -> None:
     await_totals(shop, dict.fromkeys(["c1", "c2", "c3"], (3, 1050)))
 
 
+def test_renumbered_vouchers_count_once(shop: Shop) -> None:
+    def book(sales: list[tuple[str, int, int]]) -> str:
+        rows = [f"{n},{name},2025-03-{day},{total}.00\n" for n, (name, day, total) in enumerate(sales, 1)]
+        return RECEIPTS + "".join(rows)
+
+    start_with_uploads(shop)
+    # After the insertion, the second sale of "a" has the number that the third had.
+    sales = [("a", 11, 10), ("b", 12, 20), ("a", 13, 30), ("a", 13, 40), ("c", 14, 50)]
+    run(shop, book(sales))
+    sales = [*sales[:2], ("a", 12, 7), *sales[2:], ("b", 15, 60)]
+    expect_words(str(run(shop, book(sales), "--send", status=1)), "--earlier 'renumbered=same'")
+    mei = Uploader(shop)
+    upload = mei.read(mei.store({"week.csv": book(sales)}))
+    (question,) = upload["result"]["questions"]
+    mei.send(mei.read(upload, question["choices"][0]["answers"]))
+    await_totals(shop, {"a": (4, 8700), "b": (2, 8000), "c": (1, 5000)})
+    del sales[1]
+    run(shop, book([*sales, ("c", 16, 1)]), "--send --earlier renumbered=same,missing=cancel")
+    await_totals(shop, {"a": (4, 8700), "b": (1, 6000), "c": (2, 5100)})
+
+
+def test_a_customer_who_is_stored_with_a_no_break_space_keeps_that_id(shop: Shop) -> None:
+    shop.start()
+    run(shop, RECEIPTS + "1,Ann_Lee,2025-03-11,10.00\n", f"--output {shop.folder / 'events.json'}")
+    events = (shop.folder / "events.json").read_text().replace("Ann_Lee", "Ann\u00a0Lee")
+    (shop.folder / "events.json").write_text(events)
+    shop.rfmd(f"topic append {shop.folder / 'events.json'}")
+    await_totals(shop, {"Ann\u00a0Lee": (1, 1000)})
+    run(shop, RECEIPTS + "2,Ann\u00a0Lee,2025-03-12,20.00\n3,Ann Lee,2025-03-13,30.00\n")
+    await_totals(shop, {"Ann\u00a0Lee": (3, 6000)})
+
+
 def test_rows_are_grouped_by_day_and_back(shop: Shop) -> None:
     shop.start()
     table = ROWS + "7,2025-03-13,10.00\n7,2025-03-13,20.00\n9,2025-03-13,4.00\n8,2025-03-14,5.00\n"

@@ -18,7 +18,8 @@ extension OptionTable {
         Option(
             "order", "COLUMN",
             help:
-                "the order id column, 'none' if each row is an order, or 'customer-day' for a customer's rows of one day"
+                "the order id column, 'none' if each row is an order, 'customer-day' for a customer's rows of one day, "
+                + "or 'same-total' if each item repeats its order's total"
         ),
         Option("buyer", "COLUMN", help: "the column that identifies the customer"),
         Option("time", "COLUMN", help: "the column with the order date and time"),

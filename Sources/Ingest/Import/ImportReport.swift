@@ -66,6 +66,8 @@ extension Importer {
             columns.areNumbersReused ? "numbers are reused on other days" : "")
         if columns.groupsByDay {
             lines.append(("order", nil, "a customer's rows of one day are an order"))
+        } else if columns.groupsByTotal {
+            lines.append(("order", nil, "a customer's rows with one time and amount are an order"))
         } else if columns.orderKey == nil && columns.refundTable == nil {
             lines.append(("order", nil, "each row is an order: use --order to choose a column of order numbers"))
         }
@@ -403,7 +405,7 @@ extension Table {
 }
 
 extension String {
-    func padded(_ width: Int) -> String {
+    package func padded(_ width: Int) -> String {
         count > width ? "\(prefix(width))" : self + String(repeating: " ", count: width - count)
     }
 

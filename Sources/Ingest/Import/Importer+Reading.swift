@@ -21,6 +21,7 @@ package struct RivalTotal: Sendable {
     package let values: [String: String]
     /// This is nil if that import is refused.
     package let total: String?
+    package let totalAfterRefunds: String?
 }
 
 extension Importer {
@@ -29,6 +30,19 @@ extension Importer {
 
     /// The sum of all orders before refunds, such as `EUR 203.00 + USD 30.00`.
     package var total: String { total(of: ledger.reconciliation.orders) }
+
+    package var totalAfterRefunds: String {
+        var tally = ledger.reconciliation.orders
+        for (currency, refunded) in ledger.reconciliation.refunds.sums { tally.add(refunded, in: currency) }
+        return total(of: tally)
+    }
+
+    /// The customer with the most orders. A placeholder or a wrong column shows here first.
+    package var topCustomer: (id: String, orders: Int)? {
+        var counts: [Int32: Int] = [:]
+        for order in finalOrders.orders { counts[ledger.orders[Int(order.ledgerIndex)].customer, default: 0] += 1 }
+        return counts.max { ($0.value, $1.key) < ($1.value, $0.key) }.map { (ledger.customers[Int($0.key)], $0.value) }
+    }
 
     func total(of tally: Tally) -> String {
         let sums = tally.sums.map { money($1, in: $0) }
@@ -86,23 +100,18 @@ extension Importer {
         environment.earlierOrders = nil
         for parsed in tables {
             let names = parsed.table.columns
-            for amount in parsed.columns.rivalAmounts where rivals.count < Importer.maxRivals {
-                var choices = choices
-                let column = amount.columns[0]
-                choices.columns[.amount] = amount.option(names)
-                if let quantity = amount.quantity {
-                    choices.columns[.quantity] = names[quantity].text
-                } else if choices.columns[.quantity] != nil || names[column].has(.unit) {
-                    choices.columns[.quantity] = "none"
-                }
-                let values = ["amount": choices.columns[.amount], "quantity": choices.columns[.quantity]]
-                    .compactMapValues(\.self)
+            let amounts = parsed.columns.rivalAmounts + parsed.unfamiliarAmounts
+            for amount in amounts where rivals.count < Importer.maxRivals {
+                let values = parsed.options(for: amount, choices)
                 let options = values.map { "--\($0) \($1.commandLineWord)" }.sorted().joined(separator: " ")
                 if rivals.contains(where: { $0.options == options }) { continue }
-                let total = try? Importer(files, customers: customers, choices, environment).total
+                var choices = choices
+                (choices.columns[.amount], choices.columns[.quantity]) = (values["amount"], values["quantity"])
+                let other = try? Importer(files, customers: customers, choices, environment)
                 rivals.append(
                     RivalTotal(
-                        formula: amount.formula { names[$0].text }, options: options, values: values, total: total))
+                        formula: amount.formula { names[$0].text }, options: options, values: values,
+                        total: other?.total, totalAfterRefunds: other?.totalAfterRefunds))
             }
         }
     }

@@ -70,14 +70,21 @@ package struct Question: Equatable, Sendable {
                     : "'\(answer)' may be \(codes.joined(separator: " or ")). Type the code of the one you mean.")
         }
         guard takesList else { return try choice(answer).options }
-        if answer.lowercased() == "none" { return [option: Question.emptyList] }
+        let names = try choices(in: answer).map(\.name)
+        return [option: names.isEmpty ? Question.emptyList : names.joined(separator: ",")]
+    }
+
+    /// Returns the choices that a list of numbers or names selects. The answer `none` selects none.
+    package func choices(in answer: String) throws(Refusal) -> [Choice] {
+        let answer = Question.trimmed(answer)
+        if answer.lowercased() == "none" { return [] }
         let hasOnlyNumbers = answer.allSatisfy { $0.isWholeNumber || $0 == " " || $0 == "," }
-        var names: [String] = []
+        var chosen: [Choice] = []
         for part in answer.split(whereSeparator: { $0 == "," || hasOnlyNumbers && $0 == " " }) {
-            names.append(try choice(Question.trimmed(String(part))).name)
+            chosen.append(try choice(Question.trimmed(String(part))))
         }
-        if names.isEmpty { throw Refusal("Type numbers or names from the list, or type 'none'.") }
-        return [option: names.joined(separator: ",")]
+        if chosen.isEmpty { throw Refusal("Type numbers or names from the list, or type 'none'.") }
+        return chosen
     }
 
     private func choice(_ answer: String) throws(Refusal) -> Choice {

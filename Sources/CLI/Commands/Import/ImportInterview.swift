@@ -21,9 +21,10 @@ struct ImportInterview {
         if questions.contains(where: { answers.values[$0.option] != nil && $0.text != refusal.message }) {
             terminal.show("\(refusal.message)\n")
         }
-        for question in questions {
-            asked.append(question)
-            guard let options = ask(question) else { return false }
+        for question in questions where !asked.contains(question) {
+            let group = questions.filter { $0 == question || $0.sharesColumn(with: question) }
+            asked += group
+            guard let options = ask(group) else { return false }
             answers.add(ImportAnswers.answer(options, to: question))
         }
         return true
@@ -35,33 +36,104 @@ struct ImportInterview {
             let question = doubt.questions.first
         {
             terminal.show("\(doubt.message)\n")
-            return ask(question)
+            return ask(doubt.questions.filter { $0 == question || $0.sharesColumn(with: question) })
         }
-        guard let first = importer.meanings.first, !importer.hasKnownLayout else { return [:] }
-        // A further table without values or numbers, such as one of refunds, has nothing to correct.
-        let further = importer.meanings.dropFirst().filter { !$0.columns.isEmpty || !$0.unreadSums.isEmpty }
-        let tables: [TableMeaning] = [first] + further
-        for table in tables { terminal.show("\(table.name): a row's amount is \(table.amount)\n\(table.text)") }
-        for doubt in importer.warnings { terminal.show("Warning: \(doubt.message)\n") }
+        guard !importer.meanings.isEmpty, !importer.hasKnownLayout else { return [:] }
+        let tables = importer.meanings.filter { !$0.mainColumns.isEmpty }
+        terminal.show(Self.summary(of: tables, importer))
         let columns = tables.flatMap { table in table.columns.map { (table: table, column: $0) } }
-        let actions = [("yes", "go on"), ("amount", "use other columns"), ("order", "group the rows differently")]
-        let changes = columns.map { ($0.column.name, "change what a value in \($0.table.name) means") }
-        let orders = "\(importer.headline.orders.counted("order")) of \(importer.customerCount.counted("customer"))"
-        let text = "That makes \(orders), for \(importer.total) before refunds. Is this right?"
-        guard let action = pick(text, actions + changes, suggestion: "yes") else { return nil }
-        switch action {
-        case 0: return [:]
-        case 1:
-            let sum = terminal.ask("A column, or a sum such as Net + Tax - Discount:", suggestion: nil) {
-                importer.problem(withAmount: $0)
-            }
-            return sum.map { ["amount": $0] }
-        case 2: return ask(.grouping(in: first.name))
-        default:
-            let (table, column) = columns[action - actions.count]
-            let values = column.values.map { ($0.label, "\($0.figures): \($0.meaning.rawValue)") }
-            return pick("Which value?", values).flatMap { ask(table.question(about: column.values[$0], in: column)) }
+        let (statuses, others) = (columns.filter(\.column.isStatus), columns.filter { !$0.column.isStatus })
+        var actions: [(name: String, detail: String, run: () -> [String: String]?)] = [("yes", "go on", { [:] })]
+        for main in tables.first?.mainColumns ?? [] {
+            actions.append((Self.label(of: main), "use another column", { change(main.role, in: tables, importer) }))
         }
+        for (table, column) in statuses {
+            actions.append((column.name, "change what a value in \(table.name) means", { change(column, in: table) }))
+        }
+        if !others.isEmpty {
+            let names = others.map { ($0.column.name, $0.table.name) }
+            let run = { pick("Which column?", names).flatMap { change(others[$0].column, in: others[$0].table) } }
+            actions.append(("other", "let another column say which rows count", run))
+        }
+        let orders = "\(importer.headline.orders.counted("order")) of \(importer.customerCount.counted("customer"))"
+        let text = "That makes \(orders), for \(importer.totalAfterRefunds) after refunds. Is this right?"
+        return pick(text, actions.map { ($0.name, $0.detail) }, suggestion: "yes").flatMap { actions[$0].run() }
+    }
+
+    private static func label(of column: MainColumn) -> String {
+        column.role == .buyer ? "customer" : column.role.rawValue
+    }
+
+    private static func summary(of tables: [TableMeaning], _ importer: Importer) -> String {
+        var text = ""
+        for table in tables {
+            text += "\(table.name)\n"
+            for column in table.mainColumns {
+                // A choice without an example is no column, so its name needs the explanation.
+                let grouping = column.question.choices.first { $0.name == column.value && $0.example == nil }
+                text += "  \(label(of: column).padded(8))  \(column.value)\(grouping.map { " (\($0.detail))" } ?? "")\n"
+            }
+            text += table.text
+        }
+        for rival in importer.rivals {
+            if let total = rival.totalAfterRefunds { text += "The amount '\(rival.formula)' would give \(total).\n" }
+        }
+        if let top = importer.topCustomer {
+            text += "The customer with the most orders is '\(top.id)', with \(top.orders).\n"
+        }
+        return text + importer.warnings.map { "Warning: \($0.message)\n" }.joined()
+    }
+
+    /// An option applies to every table that has its column, so the choices are the columns of all tables.
+    private func change(_ role: ImportChoices.Role, in tables: [TableMeaning], _ importer: Importer) -> [String:
+        String]?
+    {
+        let questions = tables.flatMap(\.mainColumns).filter { $0.role == role }.map(\.question)
+        var (question, names) = (questions[0], Set<String>())
+        question.choices = questions.flatMap(\.choices).filter { names.insert($0.name).inserted }
+        guard role == .amount else { return ask(question) }
+        list(question)
+        var options: [String: String]?
+        let answer = terminal.ask("Number or name, or a sum such as Net + Tax - Discount:", suggestion: nil) {
+            options = try? question.options(for: $0, zoneName: Self.zoneName)
+            return options == nil ? importer.problem(withAmount: $0) : nil
+        }
+        return answer.map { options ?? ["amount": $0] }
+    }
+
+    private func change(_ column: TableMeaning.Column, in table: TableMeaning) -> [String: String]? {
+        let values = column.values.map { ($0.label, "\($0.figures): \($0.meaning.rawValue)") }
+        return pick("Which value?", values).flatMap { ask(table.question(about: column.values[$0], in: column)) }
+    }
+
+    /// Asks one question, or about several values of one column at once. The values that the user does not list get the
+    /// last meaning that is on offer.
+    private func ask(_ questions: [Question]) -> [String: String]? {
+        guard questions.count > 1, let column = questions[0].column else { return ask(questions[0]) }
+        let values = questions.enumerated().map { index, question in
+            let figures = [question.facts["rows"].flatMap { Int($0)?.counted("row") }, question.facts["total"]]
+            return Question.Choice(
+                name: question.example.flatMap { $0.isEmpty ? nil : $0 } ?? "(empty)",
+                detail: figures.compactMap(\.self).joined(separator: ", "), options: ["item": "\(index)"])
+        }
+        let listed = Question(option: "item", text: "'\(column)' has these values:", choices: values)
+        list(listed)
+        let meanings = questions[0].choices
+        var chosen: [Int: Int] = [:]
+        for (meaning, choice) in meanings.enumerated().dropLast() where chosen.count < questions.count {
+            let text = "For which is it true that \(choice.detail)? Numbers or names, separated by commas, or none:"
+            var picked: [Question.Choice] = []
+            let answer = terminal.ask(text, suggestion: meaning == 0 ? nil : "none") { answer in
+                do throws(Refusal) { picked = try listed.choices(in: answer) } catch { return error.message }
+                return nil
+            }
+            if answer == nil { return nil }
+            for index in picked.compactMap(values.firstIndex) { chosen[index] = meaning }
+        }
+        let entries = questions.indices.compactMap {
+            questions[$0].choices[chosen[$0] ?? meanings.count - 1].options["meaning"]
+        }
+        return ["meaning": entries.joined(separator: "\n")]
     }
 
     /// Returns the index of the chosen item. Each has a name and a detail.
@@ -73,13 +145,17 @@ struct ImportInterview {
         return answer?["item"].flatMap { Int($0) }
     }
 
+    private func list(_ question: Question) {
+        let lines = question.choices.enumerated().map { index, choice in
+            "  \(index + 1)  \(choice.name)\(choice.detail.isEmpty ? "" : "  (\(choice.detail))")\n"
+        }
+        terminal.show("\(question.text)\n\(lines.joined())")
+    }
+
     private func ask(_ question: Question) -> [String: String]? {
         var text = question.text
         if !question.choices.isEmpty {
-            let lines = question.choices.enumerated().map { index, choice in
-                "  \(index + 1)  \(choice.name)\(choice.detail.isEmpty ? "" : "  (\(choice.detail))")\n"
-            }
-            terminal.show("\(text)\n\(lines.joined())")
+            list(question)
             text = question.takesList ? "Numbers or names, separated by commas, or none:" : "Number or name:"
         }
         var options: [String: String]?
@@ -118,5 +194,13 @@ struct ImportInterview {
 
     private static func entry(_ lowercasedName: String, in path: String) -> String? {
         Files.names(inFolder: path)?.first { $0.lowercased() == lowercasedName }
+    }
+}
+
+extension Question {
+    /// Returns whether both ask what a value of one column means, with the same choices.
+    fileprivate func sharesColumn(with other: Question) -> Bool {
+        option.hasPrefix("meaning ") && other.option.hasPrefix("meaning ") && column == other.column
+            && choices.map(\.name) == other.choices.map(\.name)
     }
 }

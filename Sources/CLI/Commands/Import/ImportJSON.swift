@@ -45,6 +45,13 @@ enum ImportJSON {
             json.string("report", report)
             json.number("orders", Int64(headline.orders))
             json.number("customers", Int64(importer.customerCount))
+            json.string("total_after_refunds", importer.totalAfterRefunds)
+            if let top = importer.topCustomer {
+                json.object("top_customer") {
+                    json.string("customer_id", top.id)
+                    json.number("orders", Int64(top.orders))
+                }
+            }
             json.string("first_order", headline.days?.first)
             json.string("last_order", headline.days?.last)
             json.objects("revenue", headline.revenue) { currency, paid, refunded in
@@ -73,6 +80,14 @@ enum ImportJSON {
         json.string("table", table.name)
         json.string("order", table.grouping.rawValue)
         json.string("amount", table.amount)
+        json.objects("main_columns", table.mainColumns) { column in
+            json.string("option", column.role.rawValue)
+            json.string("value", column.value)
+            json.objects("choices", column.question.choices) { choice in
+                json.string("name", choice.name)
+                json.strings("answers", ImportAnswers.encoded(choice.options))
+            }
+        }
         json.objects("columns", table.columns) { column in
             json.string("name", column.name)
             json.bool("is_status", column.isStatus)

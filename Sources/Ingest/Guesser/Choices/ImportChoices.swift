@@ -59,6 +59,9 @@ package struct ImportChoices: Sendable {
     /// The value of `--order` that makes one order of a customer's rows of one day.
     package static let customerDay = "customer-day"
     var groupsByDay: Bool { columns[.order] == Self.customerDay }
+    /// The value of `--order` for items that each repeat their order's total, and have no order number.
+    package static let sameTotal = "same-total"
+    var groupsByTotal: Bool { columns[.order] == Self.sameTotal }
 
     package init() {}
 
@@ -121,6 +124,7 @@ package struct ImportChoices: Sendable {
     /// Returns whether the user said that no column has this role.
     package func isDeclaredAbsent(_ role: Role) -> Bool {
         role.isOptional && columns[role]?.lowercased() == "none" || role == .order && groupsByDay
+            || [.order, .quantity].contains(role) && groupsByTotal
     }
 
     /// Filters the tables of each file by `--sheet`.

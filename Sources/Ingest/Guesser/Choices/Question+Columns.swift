@@ -69,7 +69,7 @@ extension Question {
     }
 
     /// Asks which of several readings gives a row's amount.
-    static func amount(in table: Table, among readings: [Columns.Amount]) -> Question {
+    package static func amount(in table: Table, among readings: [Columns.Amount]) -> Question {
         let choices = readings.map { reading in
             let (column, quantity) = (reading.columns[0], reading.quantity.map { table.columns[$0].text })
             var options = ["amount": reading.option(table.columns)]

@@ -1,5 +1,6 @@
 // Looks for other readings of an imported table's amount. The numbers raise a doubt, and names can only dismiss it.
-// A doubt stops the import, unless `--amount` names the column or the evidence is weak. It is then a warning.
+// A doubt stops the import, unless `--amount` names the column or the evidence is weak. The other reading is then
+// offered with the total that it would give.
 import Tables
 
 extension ColumnFinder {
@@ -12,7 +13,7 @@ extension ColumnFinder {
                 && table.parsed.pairs($0, amount).contains { $0 != $1 }
         }.map { .column($0) }
         defer { columns.rivalAmounts = rivals }
-        var (reasons, readings, isStrong) = ([Doubt](), [Columns.Amount](), false)
+        var (reasons, readings, isStrong) = ([String](), [Columns.Amount](), false)
         let factor = chosen.quantity
         if factor != nil {
             rivals += others.filter { names[$0].has(.price) && !names[$0].has(.total) }.map { .init($0, times: factor) }
@@ -32,16 +33,13 @@ extension ColumnFinder {
             guard let evidence = [direct, ofLine].compactMap(\.self).max() else { continue }
             readings +=
                 factor == nil ? self.readings(of: other) : [.init(other, times: evidence == direct ? factor : nil)]
-            let name = names[other].text
-            reasons.append(
-                Doubt(.discount, column: name, "'\(name)' looks like '\(names[amount].text)' after a discount"))
+            reasons.append("'\(names[other].text)' looks like '\(names[amount].text)' after a discount")
             isStrong = isStrong || evidence == .strong
         }
         if readings.isEmpty, factor == nil, columns.discounts.isEmpty, let discount = discount(calculatedFrom: amount) {
             readings.append(.parts(plus: [amount], minus: [discount]))
-            let reason =
-                "'\(names[discount].text)' is calculated from '\(names[amount].text)', so it is not deducted yet"
-            reasons.append(Doubt(.other, reason))
+            reasons.append(
+                "'\(names[discount].text)' is calculated from '\(names[amount].text)', so it is not deducted yet")
             isStrong = true
         }
         let mayLackQuantity = factor == nil && quantity == nil && !names[amount].hasAny([.total, .paid])
@@ -51,18 +49,19 @@ extension ColumnFinder {
         {
             let reason =
                 "'\(names[amount].text)' does not rise with '\(names[quantity].text)', so it may be a unit price"
-            reasons.append(Doubt(.quantity, column: names[amount].text, reason))
-            readings.append(.product(price: amount, quantity: quantity))
+            let product = Columns.Amount.product(price: amount, quantity: quantity)
+            let advice = Question.amount(in: table, among: [product]).advice
+            columns.doubts.append(Doubt(.quantity, column: names[amount].text, "\(reason). If so, pass \(advice)."))
+            reasons.append(reason)
+            readings.append(product)
             isStrong = isStrong || evidence == .strong && count == nil
         } else if let count {
             rivals.append(.product(price: amount, quantity: count))
         }
-        guard let first = reasons.first else { return }
         rivals = readings + rivals.filter { !readings.contains($0) }
-        let reason = reasons.map(\.message).joined(separator: ", and ")
-        if isStrong && userColumn(for: .amount) == nil { throw refusal(reason, readings + [chosen]) }
-        let advice = Question.amount(in: table, among: readings).advice
-        columns.doubts.append(Doubt(first.kind, column: first.column, "\(reason). If so, pass \(advice)."))
+        if isStrong && userColumn(for: .amount) == nil {
+            throw refusal(reasons.joined(separator: ", and "), readings + [chosen])
+        }
     }
 
     private func isUnpaidRest(_ column: Int) -> Bool {

@@ -75,6 +75,7 @@ package struct ColumnFinder {
         if choices.columns[.buyer] != nil { try choices.check(.buyer, against: [table]) }
         var columns = Columns(customers: customers, times: times, amount: amount)
         (columns.groupsByDay, columns.hasStatedSum) = (choices.groupsByDay, choices.sum(in: table) != nil)
+        columns.groupsByTotal = choices.groupsByTotal
         refusals.attempt { () throws(Refusal) in try findOrder(&columns) }
         findCustomerAndTimeParts(&columns)
         refusals.attempt { () throws(Refusal) in try checkAmount(&columns) }

@@ -52,6 +52,8 @@ package struct Columns {
     package var orderKey: Int?
     /// True if the rows without a number form one order for each customer and day.
     package var groupsByDay = false
+    /// True if the rows without a number form one order for each customer, time and amount, which counts once.
+    package var groupsByTotal = false
     /// The order id, if it appears only on the first row of each order.
     package var firstRowOrderID: Int?
     /// The number that the shop shows for an order, if the table has it beside the id.

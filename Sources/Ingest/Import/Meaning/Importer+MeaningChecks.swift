@@ -3,18 +3,6 @@ import Guesser
 import Model
 import Tables
 
-extension Question {
-    /// `rowID` is the column that gives each row its id, which it keeps if it is an order.
-    package static func grouping(in table: String, rowID: String? = nil) -> Question {
-        var question = values(
-            "order", "What is one order in \(table)?",
-            [(ImportChoices.customerDay, "a customer's rows of one day"), ("none", "each row")])
-        if let rowID { question.choices[1].options["order"] = rowID }
-        (question.table, question.facts) = (table, ["kind": "grouping"])
-        return question
-    }
-}
-
 extension Importer {
     /// Fewer orders may be alike by chance.
     private static let minDoubtedOrders = 5
@@ -27,6 +15,7 @@ extension Importer {
         let byTable = Dictionary(grouping: reportedOrders.orders) { Int(ledger.orders[Int($0.ledgerIndex)].table) }
         for (index, parsed) in tables.enumerated() {
             refuseCredits(parsed)
+            refuseHomeAmounts(parsed)
             doubts.append(checkMarkedTotal(parsed))
             for column in meanings[index].columns {
                 doubts.append(checkKinds(in: column, meanings[index], parsed))
@@ -137,6 +126,27 @@ extension Importer {
         }
     }
 
+    /// An exporter's table may have the invoice's currency beside an amount that is already converted.
+    private func refuseHomeAmounts(_ parsed: ParsedTable) {
+        let (table, amount) = (parsed.table, parsed.table.columns[parsed.columns.amounts[0]])
+        guard let column = parsed.columns.currency, choices.columns[.currency] == nil, !table.hasKnownLayout,
+            amount.mentions(Self.homeCurrencyWords), !table.columns[column].mentions(Self.homeCurrencyWords),
+            table.profiles[column].valueCounts.count > 1
+        else { return }
+        let question = Question.column(.currency, in: table, among: [column])
+        refusals.add(
+            Refusal(
+                "\(table.name): '\(amount.text)' seems to be in the shop's own currency, so "
+                    + "'\(table.columns[column].text)' may not apply to it: choose with \(question.advice)",
+                asking: [question]))
+    }
+
+    private static let homeCurrencyWords = Vocabulary.stems(
+        """
+        =home, =base, =local, =locale, =functional, =lcy, company currency, hauswahrung, landeswahrung, moneda nacional, \
+        本币, 本幣, 本位币, 本位幣, 折合, 円換算, 원화
+        """)
+
     private func checkZeros(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Doubt? {
         let (table, amount) = (parsed.table, parsed.columns.amount)
         let zeros = orders.count { $0.amount == 0 }
@@ -156,8 +166,9 @@ extension Importer {
     }
 
     private func checkDays(_ orders: [FinalOrder], _ parsed: ParsedTable) -> Doubt? {
-        let rowID = parsed.columns.orderKey.map { parsed.table.columns[$0].text }
-        guard lacksOrderNumbers(parsed), rowID == nil || parsed.columns.product != nil else { return nil }
+        guard lacksOrderNumbers(parsed), parsed.columns.orderKey == nil || parsed.columns.product != nil else {
+            return nil
+        }
         var visits: [String: Int] = [:]
         for order in orders {
             let entry = ledger.orders[Int(order.ledgerIndex)]
@@ -168,14 +179,21 @@ extension Importer {
         let reason =
             "\(parsed.table.name): \(shared) of \(orders.count) rows share their customer and day with another row. If "
             + "they are items of one order"
-        let option = "--order \(ImportChoices.customerDay)"
         // The option applies to all tables, so it would take the numbers from the others.
         if tables.contains(where: { $0.columns.orderKey != nil && !lacksOrderNumbers($0) }) {
-            return Doubt(.grouping, "\(reason), import this table by itself with \(option).")
+            return Doubt(.grouping, "\(reason), import this table by itself with --order \(ImportChoices.customerDay).")
         }
+        var question = parsed.orderQuestion(among: parsed.possibleOrderNumbers)
+        if !parsed.mayRepeatTotals { question.choices.removeAll { $0.name == ImportChoices.sameTotal } }
+        // A column that gives each row its id keeps doing so if each row is an order.
+        let rowID = parsed.columns.orderKey.map { parsed.table.columns[$0].text } ?? "none"
+        question.choices[question.choices.count - 1].options["order"] = rowID
+        (question.text, question.facts) = ("What is one order in \(parsed.table.name)?", ["kind": "grouping"])
+        let groupings = question.choices.dropLast().map { "--order \($0.name.commandLineWord)" }
         return Doubt(
-            .grouping, "\(reason), pass \(option). Otherwise pass --order \(rowID?.commandLineWord ?? "none").",
-            asking: [.grouping(in: parsed.table.name, rowID: rowID)])
+            .grouping,
+            "\(reason), pass \(groupings.joined(separator: " or ")). Otherwise pass --order \(rowID.commandLineWord).",
+            asking: [question])
     }
 
     /// A list of customers with a date and a total has the same columns as a list of orders.

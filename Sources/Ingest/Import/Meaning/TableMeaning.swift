@@ -8,6 +8,7 @@ package struct TableMeaning {
     package enum Grouping: String {
         case number, row
         case customerDay = "customer-day"
+        case sameTotal = "same-total"
     }
 
     package struct Value {
@@ -37,7 +38,9 @@ package struct TableMeaning {
     package let grouping: Grouping
     /// The columns of the amount, such as `Total − Discount`.
     package let amount: String
+    package let mainColumns: [MainColumn]
     package let columns: [Column]
+    /// The unread columns of numbers. Only programs get their sums, which add up rows and not orders.
     package let unreadSums: [(name: String, sum: String)]
 
     /// The lines of the report. They omit the values of the other short columns, which may be personal data.
@@ -50,8 +53,7 @@ package struct TableMeaning {
                 text += "    \(value.meaning.rawValue.padded(8))  \(value.label): \(value.figures)\(reason)\n"
             }
         }
-        if !unreadSums.isEmpty { text += "  The unread numbers add up to\n" }
-        return text + unreadSums.map { "    \($0.name): \($0.sum)\n" }.joined()
+        return text
     }
 
     package func question(about value: Value, in column: Column) -> Question {
@@ -113,11 +115,14 @@ extension Importer {
                     values: values.sorted { ($1.rows, $0.text) < ($0.rows, $1.text) })
             }
             let read = readColumns(parsed)
-            let unread = parsed.tallies.numeric.filter { !read.contains($0.column) }
+            let unread = parsed.tallies.numeric.filter { !read.contains($0.column) }.compactMap { numbers in
+                Int64(exactly: numbers.hundredths).map {
+                    (name: table.uniqueName(of: numbers.column), sum: money($0, 2))
+                }
+            }
             return TableMeaning(
-                name: table.name, grouping: roles.orderKey != nil ? .number : roles.groupsByDay ? .customerDay : .row,
-                amount: roles.amount.formula { table.columns[$0].text }, columns: columns,
-                unreadSums: unread.map { (name: table.uniqueName(of: $0.column), sum: money($0.hundredths, 2)) })
+                name: table.name, grouping: parsed.grouping, amount: roles.amount.formula { table.columns[$0].text },
+                mainColumns: parsed.mainColumns(choices), columns: columns, unreadSums: unread)
         }
     }
 }

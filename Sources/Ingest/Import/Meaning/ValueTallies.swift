@@ -22,7 +22,7 @@ final class ValueTallies {
 
     /// The values by their hashes. `isStatus` is true if the column decides which rows count, or is likely to.
     private(set) var short: [(column: Int, isStatus: Bool, values: [UInt64: Value])] = []
-    private(set) var numeric: [(column: Int, separator: UInt8, hundredths: Int64)] = []
+    private(set) var numeric: [(column: Int, separator: UInt8, hundredths: Int128)] = []
 
     private static let maxShortValues = 20
     private static let maxSales = 1_000
@@ -78,7 +78,7 @@ final class ValueTallies {
                 let text = try? AmountText(row[column], decimalSeparator: row.isNumber(column) ? 0x2E : separator),
                 let units = try? text.number.converted(rate: Decimal(coefficient: 1, scale: 0), exponent: 2)
             else { continue }
-            numeric[index].hundredths &+= units
+            numeric[index].hundredths += Int128(units)
         }
     }
 }

@@ -143,6 +143,7 @@ struct FinalOrders {
             if order.amount.isUniform { uniform[Int(order.table)] += 1 } else { varying[Int(order.table)] += 1 }
         }
         return tables.indices.map { table in
+            if tables[table].columns.groupsByTotal { return false }
             if !tables[table].table.orderTables.isEmpty { return true }
             // If each order is normally one row with a quantity, the few repeated rows are accidental copies.
             if tables[table].columns.hasOneRowPerOrder, varying[table] == 0, uniform[table] > 0,

@@ -38,7 +38,7 @@ extension OrderReader {
             let content = "\(customer)/\(CivilTime.text(time))/\(amount)"
             var id = content
             var copy = 1
-            while ledger.isKnown(id, in: tableIndex) {
+            while !columns.groupsByTotal && ledger.isKnown(id, in: tableIndex) {
                 copy += 1
                 id = "\(content)/\(copy)"
             }
