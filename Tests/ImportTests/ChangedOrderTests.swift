@@ -74,7 +74,7 @@ struct ChangedOrderTests {
             "Order refund amount", ["tea,35.00,1,paid,5.00", "pot,30.00,1,cancelled,5.00", "cup,20.00,1,paid,5.00"],
             "ann 55.00 -5.00"
         ),
-        ("Returned", ["tea,50.00,1,paid,no", "cup,30.00,1,returned,yes"], "ann 50.00"),
+        ("Returned", ["tea,50.00,1,paid,no", "cup,30.00,1,returned,yes"], "ann 80.00 -30.00"),
     ])
     func refundedLineIsDeductedOnce(columns: String, lines: [String], order: String) throws {
         let header = "Order,Date,Customer,Item,Unit price,Quantity,Item status,\(columns)\n"

@@ -98,6 +98,17 @@ import Testing
         #expect(importer.totalAfterRefunds == "EUR 14.00" && importer.pendingDecision != nil)
     }
 
+    @Test func aReturnedLineIsASaleAndARefund() throws {
+        let text = """
+            Order,Date,Customer,Product,Item status,Item total
+            1,2025-01-14,ann,Coat,returned,80.00
+            1,2025-01-14,ann,Hat,shipped,20.00
+            2,2025-01-15,bo,Cap,shipped,9.00
+            2,2025-01-15,bo,Belt,cancelled,30.00
+            """
+        #expect(try ImportResults.orders(text) == ["ann 100.00 -80.00", "bo 9.00"])
+    }
+
     @Test func aDraftStaysOutWhenUnpaidInvoicesCount() throws {
         let text = """
             Number,Customer,Date,Status,Payment Status,Total

@@ -110,7 +110,7 @@ import Testing
         Export(
             "a status for each item",
             "Order ID,Date,Customer,Item Status,Item Price,Quantity\n1,2025-09-01,a,Shipped,300,1\n2,2025-09-02,b,Shipped,150,1\n2,2025-09-02,b,Returned,100,1\n3,2025-09-03,c,Cancelled,70,1\n",
-            orders: ["a 300.00", "b 150.00"]),
+            orders: ["a 300.00", "b 250.00 -100.00"]),
         Export(
             "a report's total is already net of returns",
             "Order name,Day,Customer,Gross sales,Discounts,Returns,Net sales,Taxes,Total sales\n#1001,2025-09-01,a,100.00,-10.00,0.00,90.00,9.00,99.00\n#1002,2025-09-02,b,80.00,0.00,-30.00,50.00,5.00,55.00\n",

@@ -170,7 +170,7 @@ struct RefundTableTests {
         #expect(try Importer.read(tables: ["orders": head + "15.00\n", "refunds": byCustomer]).orderTotals == reduced)
         let sold =
             "Order ID,Customer ID,Order date,Product,Item total,Status\n2,K2,2025-03-15,Cup,15.00,returned\n2,K2,2025-03-15,Pot,45.00,paid\n"
-        #expect(try Importer.read(tables: ["orders": sold, "refunds": refunds]).orderTotals == ["K2 45.00"])
+        #expect(try Importer.read(tables: ["orders": sold, "refunds": refunds]).orderTotals == ["K2 60.00 -15.00"])
     }
 
     @Test func aRefundOfAnOrderThatIsNotInTheFilesIsNamed() throws {

@@ -130,10 +130,8 @@ def test_renumbered_vouchers_count_once(shop: Shop) -> None:
 
 def test_a_customer_who_is_stored_with_a_no_break_space_keeps_that_id(shop: Shop) -> None:
     shop.start()
-    run(shop, RECEIPTS + "1,Ann_Lee,2025-03-11,10.00\n", f"--output {shop.folder / 'events.json'}")
-    events = (shop.folder / "events.json").read_text().replace("Ann_Lee", "Ann\u00a0Lee")
-    (shop.folder / "events.json").write_text(events)
-    shop.rfmd(f"topic append {shop.folder / 'events.json'}")
+    event = {"type": "purchase", "event_id": "1", "order_id": "1", "customer_id": "Ann\u00a0Lee", "amount": "10.00"}
+    expect(shop.post(event | {"occurred_at": "2025-03-11T12:00:00Z"}), 202)
     await_totals(shop, {"Ann\u00a0Lee": (1, 1000)})
     run(shop, RECEIPTS + "2,Ann\u00a0Lee,2025-03-12,20.00\n3,Ann Lee,2025-03-13,30.00\n")
     await_totals(shop, {"Ann\u00a0Lee": (3, 6000)})

@@ -86,6 +86,11 @@ struct ParsedTable {
 
     func addsUpRows(of order: Order) -> Bool { !startsWithTotal && (isSummed || !order.amount.isUniform) }
 
+    /// Returns the value of an order's returned lines, or 0 if the rows only repeat the order's total.
+    func returnedItems(ofOrder index: Int, in ledger: OrderLedger) -> Int64 {
+        isSummed && !startsWithTotal ? min(max(0, ledger.returnedItems[index] ?? 0), Limits.amountMinorUnits) : 0
+    }
+
     /// Returns an order's amount before refunds, its parts, and whether its negative rows are a refund or a discount.
     func amounts(of order: Order) -> (sale: Int64, rows: Int64, shipping: Int64, isRefund: Bool) {
         let rows = addsUpRows(of: order) ? order.amount.sum : order.amount.first

@@ -251,8 +251,12 @@ struct FinalOrders {
         if order.status == .returned && returned == 0 { returned = amount }
         if let left = remaining(order, parsed), left < amount { returned = max(returned, amount - left) }
         guard amount >= 0, amount <= Limits.amountMinorUnits else { return .failure(guest ?? .noAmount) }
+        // The returned lines of an order were sold too, so they add to its amount and to its refunds alike.
+        let items = parsed.returnedItems(ofOrder: index, in: ledger)
+        if items > 0 { ledger.returnedItems[index] = nil }
         let state = FinalOrder(
-            ledgerIndex: Int32(index), time: time, amount: amount, returned: min(returned, amount),
+            ledgerIndex: Int32(index), time: time, amount: min(amount + items, Limits.amountMinorUnits),
+            returned: min(min(returned, amount) + items, Limits.amountMinorUnits),
             updatedAt: parsed.updateTime(ofOrderAt: time))
         if order.customer < 0 { return .success(state) }
         reconciliation.orders.rows += Int(order.rows + (isRefund ? 0 : order.returnRows))

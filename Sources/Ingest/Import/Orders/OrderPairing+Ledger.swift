@@ -10,7 +10,8 @@ extension OrderPairing.Item {
         let person = order.customer < 0 ? "" : people[Int(order.customer)]
         let table = tables[Int(order.table)]
         self.init(
-            index, order.id, person, order.time ?? 0, table.amounts(of: order).sale,
+            index, order.id, person, order.time ?? 0,
+            table.amounts(of: order).sale &+ table.returnedItems(ofOrder: index, in: ledger),
             lacksNumber: table.columns.orderKey == nil)
     }
 
