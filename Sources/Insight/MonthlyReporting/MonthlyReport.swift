@@ -116,7 +116,8 @@ package struct MonthlyReport {
         let source = aggregates.rules.ladders[index].source
         let (start, end) = (period.days.lowerBound - 1, period.days.upperBound)
         let atEnd = try daily.rungCounts(on: index, end)
-        let isComparable = try !daily.isTooEarlyToCompare(start, on: index) && atEnd != nil
+        let isComparable =
+            try daily.objection(toComparing: start...end, on: index, among: [.tooEarly]) == nil && atEnd != nil
         let day = atEnd == nil ? aggregates.today : end
         return Ladder(
             source: source, day: day,

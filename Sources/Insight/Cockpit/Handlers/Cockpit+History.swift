@@ -50,7 +50,9 @@ extension Cockpit {
         }
         let filling = try readHistory { () throws(DatabaseFailure) in
             var filling: Set<Int64> = []
-            for day in days where try daily.isTooEarlyToCompare(day, on: index) { filling.insert(day) }
+            for day in days where try daily.objection(toComparing: day...day, on: index, among: [.tooEarly]) != nil {
+                filling.insert(day)
+            }
             return filling
         }
         let past = try reconstructedPast([daily.source(index)])

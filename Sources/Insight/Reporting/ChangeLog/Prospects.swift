@@ -53,7 +53,7 @@ extension HistoryStore {
 
 extension HistoryQueries {
     /// Returns false while a ladder's stored days count other customers than today does, as just after an upgrade.
-    package func isComparable(on ladder: Int, _ rules: Ruleset) throws(DatabaseFailure) -> Bool {
+    func countsLikeToday(on ladder: Int, _ rules: Ruleset) throws(DatabaseFailure) -> Bool {
         try store.basis(of: rules.ladders[ladder].source.name).map { $0 == rules.basis(of: ladder) } ?? true
     }
 
@@ -61,7 +61,7 @@ extension HistoryQueries {
     func rungCounts(
         on ladder: Int, _ rules: Ruleset, _ days: [Int64]
     ) throws(DatabaseFailure) -> [Int64: HistoryStore.Counts] {
-        try isComparable(on: ladder, rules) ? store.rungCounts(on: rules.ladders[ladder].source.name, days) : [:]
+        try countsLikeToday(on: ladder, rules) ? store.rungCounts(on: rules.ladders[ladder].source.name, days) : [:]
     }
 
     /// Returns the first day that has rung counts on either basis.

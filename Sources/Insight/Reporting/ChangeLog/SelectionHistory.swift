@@ -37,7 +37,7 @@ package final class SelectionHistory: Sendable {
 
     /// Counts are unknown before the oldest stored change, and before an import that moved customers without events.
     func firstCountedDay(on ladder: Int) throws(DatabaseFailure) -> Int64? {
-        guard try shop.isComparable(on: ladder, aggregates.rules),
+        guard try shop.countsLikeToday(on: ladder, aggregates.rules),
             let first = try shop.firstDayWithMoves(on: aggregates.rules.ladders[ladder].source.name)
         else { return nil }
         return max(first, try shop.store.lastJumpDay().map { $0 - 1 } ?? .min)

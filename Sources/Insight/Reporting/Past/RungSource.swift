@@ -12,9 +12,4 @@ package struct RungSource {
     package init(log: HistoryQueries?, selection: SelectionHistory? = nil, restatement: Restatement? = nil) {
         (self.log, self.selection, self.restatement) = (log, selection, restatement)
     }
-
-    /// Whether the start and the end of a period can be compared.
-    package func covers(_ period: DayRange) -> Bool {
-        days.contains(period.lowerBound - 1) && days.contains(period.upperBound)
-    }
 }

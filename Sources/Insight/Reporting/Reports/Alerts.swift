@@ -152,13 +152,14 @@ package struct Alerts {
         let rules = daily.aggregates.rules
         var alert = Alert(id: "left_best", severity: .high, value: 0)
         guard let top = TopRung(rules) else { return readings.append(Reading(alert: alert)) }
-        guard try daily.history?.isComparable(on: 0, rules) == true else { return }
-        let week = DayRange(length: 7, until: daily.aggregates.lastWholeDay)
-        let (days, periods) = (try daily.calendar.wholeFiles(week), try AlertPeriods(daily, on: 0))
+        let (week, record) = (DayRange(length: 7, until: daily.aggregates.lastWholeDay), daily.record)
+        let objection = try record.objection(toComparing: week, on: 0, among: [.otherBasis, .movesOfBreak])
+        guard daily.history != nil, objection != .otherBasis else { return }
+        let days = try daily.calendar.wholeFiles(week)
         // A file brings all the moves of its days at once, so the earlier weeks are scaled to as many days.
         func departures(_ past: DailyAggregates, _ weeks: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
             let (source, calendar) = (past.source(0), try past.sourceCalendar(0))
-            let covered = weeks.map(calendar.wholeFiles).filter(source.covers)
+            let covered = try past.unbroken(weeks.map(calendar.wholeFiles), on: 0)
             let found = try source.log?.count(.departures(from: top), in: covered, rules.zone) ?? [:]
             var counts: [DayRange: Double] = [:]
             for week in weeks {
@@ -168,13 +169,13 @@ package struct Alerts {
             return counts
         }
         // An empty reading resolves an open alert, which repeated breaks would otherwise keep open.
-        if periods.hasMovesOfBreak(week) { return readings.append(Reading(alert: alert)) }
-        guard let value = try departures(periods.record, [week])[week],
-            let baseline = try periods.baseline(for: week, departures)
+        if objection == .movesOfBreak { return readings.append(Reading(alert: alert)) }
+        guard let value = try departures(record, [week])[week],
+            let baseline = try daily.baseline(for: week, on: 0, departures)
         else { return }
         (alert.since, alert.value, alert.baseline) = (days.lowerBound, value, baseline)
         (alert.ladder, alert.rung) = (top.ladder, top.name)
-        alert.link = try periods.record.link(
+        alert.link = try record.link(
             MovementQuery(span: .range(days), ladder: top.ladder, from: .rung(top.name), to: []))
         readings.append(Reading(alert: alert, isUnusual: Alerts.isSignificantlyHigher(value, than: baseline)))
     }
@@ -184,16 +185,17 @@ package struct Alerts {
         let days = DayRange(length: Alerts.churnDays, until: aggregates.lastWholeDay)
         var alert = Alert(id: "churn", severity: .high, value: 0, isShare: true)
         guard let lost = LostRungs(aggregates.rules) else { return readings.append(Reading(alert: alert)) }
-        let periods = try AlertPeriods(daily, on: lost.index)
         // During the grace period, new rules already decide whether a waiting customer becomes lost.
-        if periods.isDisturbed(days) { return readings.append(Reading(alert: alert)) }
-        let baseline = try periods.baseline(for: days) { past, earlier throws(DatabaseFailure) in
+        if try daily.objection(toComparing: days, on: lost.index, among: [.disturbed]) != nil {
+            return readings.append(Reading(alert: alert))
+        }
+        let baseline = try daily.baseline(for: days, on: lost.index) { past, earlier throws(DatabaseFailure) in
             try past.churnRates(earlier)
         }
-        guard let value = try periods.record.churnRates([days])[days], let baseline else { return }
+        guard let value = try daily.record.churnRates([days])[days], let baseline else { return }
         (alert.since, alert.value, alert.baseline) = (days.lowerBound, value, baseline)
-        alert.link = try periods.record.link(lost.arrivals(in: days))
-        let hasLost = try periods.record.hasLostCustomers(before: days)
+        alert.link = try daily.record.link(lost.arrivals(in: days))
+        let hasLost = try daily.record.hasLostCustomers(before: days)
         let standardDeviation = (baseline * (1 - baseline) / Double(max(1, aggregates.counted(on: lost.index))))
             .squareRoot()
         readings.append(

@@ -152,7 +152,7 @@ package struct DailyAggregates {
         }
         if day == aggregates.today && !isRestated(ladder) { return aggregates.counts(ladder) }
         let source = self.source(ladder)
-        guard source.days.contains(day) else { return nil }
+        guard try objection(toComparing: day...day, on: ladder, among: [.beyondBreak]) == nil else { return nil }
         if let selection = source.selection { return try selection.rungCounts(on: ladder, day) }
         return try source.log?.rungCounts(on: ladder, aggregates.rules, [day])[day]
     }
@@ -165,8 +165,8 @@ package struct DailyAggregates {
 
     /// Returns the history that has all of a ladder's moves in `days`, or nil if the ladder's source lacks some.
     package func changeLog(on index: Int, in days: DayRange) throws(DatabaseFailure) -> HistoryQueries? {
-        guard let log = source(index).log, source(index).covers(days), !archivedLadders.contains(index),
-            try log.isComparable(on: index, aggregates.rules),
+        guard let log = source(index).log, !archivedLadders.contains(index),
+            try objection(toComparing: days.withEve, on: index, among: [.otherBasis, .beyondBreak]) == nil,
             try log.hasMoves(on: aggregates.rules.ladders[index].source.name, in: days)
         else { return nil }
         return log
@@ -179,32 +179,6 @@ package struct DailyAggregates {
         let ladder = aggregates.rules.ladders[index].source.name
         let (after, until) = try sourceCalendar(index).bounds(of: days)
         return try log.store.moves(on: ladder, after: after, until: until, of: source(index).selection?.members)
-    }
-
-    /// Returns true if a window of this many days that ends on `day` may lack orders from before the first known one.
-    package func isFilling(window: Int64, on day: Int64) -> Bool {
-        !isSimulated && day - window + 1 < aggregates.days.opening
-    }
-
-    /// Returns true if a comparison with a day's rung counts would mostly measure how much data there is. Either a window
-    /// of the ladder was still filling, or the day was reconstructed from far fewer days of orders than today's counts.
-    package func isTooEarlyToCompare(_ day: Int64, on index: Int) throws(DatabaseFailure) -> Bool {
-        let ladder = aggregates.rules.ladders[index]
-        let read = ladder.source.rungs.indices.reduce(0) { $0 | (ladder.rule(of: $1)?.windows ?? 0) }
-        for (bit, window) in aggregates.rules.windows.enumerated() where read >> bit & 1 == 1 {
-            if isFilling(window: Int64(window), on: day) { return true }
-        }
-        guard let past = try source(index).log?.store.reconstruction(), day <= past.lastDay else { return false }
-        let opening = aggregates.days.opening
-        return (day - opening + 1) * 4 < min(aggregates.today - opening, 365)
-    }
-
-    /// Returns true if a day's restated counts rest on rolled-up totals. A later day's windows may also touch such
-    /// totals, but it has at least half of the individual orders behind it.
-    func restsOnTotals(_ day: Int64, on index: Int) throws(DatabaseFailure) -> Bool {
-        let past = try source(index).restatement?.history.store.reconstruction()
-        guard let lastEstimate = past?.estimates[.rolledUpOrders] else { return false }
-        return day <= lastEstimate && day < aggregates.today - Int64(Limits.orderRetentionDays) / 2
     }
 
     /// Returns whether some customer was already lost when `days` began. Before that, the history may be too short for
@@ -226,7 +200,7 @@ package struct DailyAggregates {
     package func churnRates(_ periods: [DayRange]) throws(DatabaseFailure) -> [DayRange: Double] {
         guard let lost = LostRungs(aggregates.rules) else { return [:] }
         let wholeFiles = periods.map(try sourceCalendar(lost.index).wholeFiles)
-        let rates = try churnRates(ofWholeFiles: wholeFiles.filter(source(lost.index).covers), lost)
+        let rates = try churnRates(ofWholeFiles: unbroken(wholeFiles, on: lost.index), lost)
         return zip(periods, wholeFiles).reduce(into: [:]) { shares, pair in
             let (days, whole) = pair
             shares[days] = rates[whole].map { $0 * (Double(days.length) / Double(whole.length)) }

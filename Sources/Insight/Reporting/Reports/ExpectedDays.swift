@@ -23,7 +23,8 @@ struct ExpectedDays {
         let first = try daily.firstCountedDay(on: 0) ?? aggregates.today
         return try firstDay { days, compared throws(DatabaseFailure) in
             guard compared.upperBound >= first, reaches(compared.upperBound, from: days, on: 0) else { return false }
-            return try !daily.isTooEarlyToCompare(compared.upperBound, on: 0)
+            let end = compared.upperBound
+            return try daily.objection(toComparing: end...end, on: 0, among: [.tooEarly]) == nil
         }
     }
 

@@ -102,8 +102,7 @@ package struct Overview {
     }
 
     private func withholds(_ day: Int64, on ladder: Int) throws(DatabaseFailure) -> Bool {
-        if try daily.restsOnTotals(day, on: ladder) { return true }
-        return try daily.isTooEarlyToCompare(day, on: ladder)
+        try daily.objection(toComparing: day...day, on: ladder, among: [.restsOnTotals, .tooEarly]) != nil
     }
 
     private func write(
@@ -172,7 +171,8 @@ package struct Overview {
             var rates = try daily.churnRates(known)
             if rates[period.days] == 0, try !daily.hasLostCustomers(after: period.days) { rates[period.days] = nil }
             let smallBase = try daily.smallChurnBase(period.days)
-            let restsOnTotals = try daily.restsOnTotals(compared.lowerBound - 1, on: lost.index)
+            let restsOnTotals =
+                try daily.objection(toComparing: compared.withEve, on: lost.index, among: [.restsOnTotals]) != nil
             let hasRate = rates[period.days] != nil && smallBase == nil
             let expectedOn = try hasRate ? expected.comparisonOfChurn(lost) : expected.churnRate(lost)
             kpis.append(

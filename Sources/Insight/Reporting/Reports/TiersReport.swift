@@ -27,7 +27,8 @@ package struct TiersReport {
         json.string("ladder", source.name)
         json.string("since", since.map { dayText(max($0, past.days.lowerBound)) })
         json.bool("restated", daily.isRestated(ladder))
-        json.bool("filling", try daily.isTooEarlyToCompare(period.days.lowerBound - 1, on: ladder))
+        json.bool(
+            "filling", try daily.objection(toComparing: period.days.withEve, on: ladder, among: [.tooEarly]) != nil)
         json.array("rungs") {
             for rung in source.rungs.indices { write(rung: rung, of: source, moves, to: json) }
         }
