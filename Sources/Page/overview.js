@@ -28,7 +28,7 @@ import { isOpen, reason } from './follow-up.js';
 import { problemNotice, stopWords } from './operations.js';
 import { comparisons, dayCount, during, duringPeriod, fitsYear, period, periodName, periodControl, periodDates } from './periods.js';
 import { beginsWithData, originDetails, originOf, originTag, replayNotice } from './reconstruction.js';
-import { changeShare, guestsSentence, lengthsSentence, moversCard, revenueCard, shiftNotes, shiftSentence } from './shift.js';
+import { changeShare, guestsSentence, lengthsSentence, moversCard, onSalesIfDue, revenueCard, shiftNotes, shiftSentence } from './shift.js';
 import { hasNonBuyers, nonBuyersNote } from './prospects.js';
 import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
 
@@ -58,6 +58,7 @@ function change({ value, previous, unit, better }) {
 // A share of only a few of the customers does not stand for the shop.
 const hasValue = k => k.value !== null && !k.small_base;
 const hasComparison = k => hasValue(k) && (k.previous !== null || Boolean(k.like_for_like));
+const figureNote = words => h('span', { class: 'figure-note' }, words);
 const kpiName = k => t(`kpi.${k.id}`, { tier: bestName() });
 
 // Says what a tile's arrow compares if the periods have `a` and `b` days.
@@ -104,6 +105,16 @@ function figures(x, q) {
     if (!needsAdjusting(k)) return note(arrow, earlier(k));
     return [note(null, earlier(k)), k.like_for_like && note(arrow, lengthsNote(k, dayCount(x.period), dayCount(x.comparison)))];
   };
+  const comparisonOf = k => {
+    const { sales } = x,
+      // Returned orders do not count, so the repeat rate falls with late returns too.
+      isPremature = sales?.awaits_refunds && ['revenue', 'repeat_rate'].includes(k.id);
+    if (!isPremature) return hasComparison(k) && comparison(k);
+    const ofSales = { ...k, like_for_like: null, ...sales };
+    return k.id === 'revenue' && hasComparison(ofSales) && [figureNote(t('shift.subject.sales') + t('colon')), comparison(ofSales)];
+  };
+  const refundsNote = ({ value, refunds, many_refunds: isShown }) =>
+    isShown && value !== null && figureNote(t('refunds.parts', { sales: shortMoney(value), refunds: shortMoney(refunds) }));
   const figure = k => {
     // A list shows customers as they are now, so a count of an earlier day has no link.
     const isListed = x.period.current || !k.at,
@@ -114,8 +125,9 @@ function figures(x, q) {
       { class: 'figure', href: to },
       h('span', { class: 'figure-name' }, isByRule(k) ? t('meeting.tier', { tier: best }) : kpiName(k)),
       h('b', {}, worth(k.value, k.unit)),
-      hasComparison(k) && comparison(k),
-      k.at && when && h('span', { class: 'figure-note' }, t(when, { day: dated(k.at), n: x.risk_horizon_days })),
+      k.id === 'revenue' && x.sales && refundsNote(x.sales),
+      comparisonOf(k),
+      k.at && when && figureNote(t(when, { day: dated(k.at), n: x.risk_horizon_days })),
     );
   };
   const offered = x.kpis.filter(k => !FOR_PROGRAMS.includes(k.id) && (best || !['best', 'churn_rate'].includes(k.id))),
@@ -131,14 +143,15 @@ function figures(x, q) {
 // The first sentence states a large change. Without one, it says what came in.
 function headline(x) {
   const { value } = x.kpis.find(k => k.id === 'revenue'),
-    shift = shiftSentence(x.change);
+    shift = shiftSentence(x);
   if (x.missing_orders) return [t('overview.missing', { n: x.missing_orders }), t('overview.missing.why')];
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: duringPeriod(x.period) });
   const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : lengthsSentence(x),
     guests = guestsSentence(x.guests),
+    awaited = x.sales?.awaits_refunds && t(x.sales.previous === null ? 'refunds.not.compared' : 'refunds.awaited'),
     // The first tile has the revenue. It is repeated only as the start of a sentence on the guests' amount.
-    lead = [verdict, shift && x.guests?.revenue > 0 && revenue, guests].filter(Boolean);
+    lead = [awaited, verdict, shift && x.guests?.revenue > 0 && revenue, guests].filter(Boolean);
   return [shift ?? revenue, lead.length > 0 && lead.join(' ')];
 }
 
@@ -330,7 +343,7 @@ export default {
     const trend = await past(x, where);
     const lastUpload = uploads?.latest.find(entry => entry.state === 'sent'),
       isChanging = trend?.reconstruction?.running;
-    return { ...x, callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload, isChanging };
+    return { ...onSalesIfDue(x), callsLeft: open.length, rows: open.slice(0, 3), incomplete_customers, trend, lastUpload, isChanging };
   },
   figures: x => hasNonBuyers(x) || x.ladders.some(l => sum(l.rungs, 'customers')),
   period: (x, { q }) => periodControl('overview', q, x.period, comparisons('overview', q, x.period)),

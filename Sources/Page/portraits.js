@@ -240,9 +240,9 @@ function missingParts(response) {
 }
 
 /** @type {(response: Object) => ?string} Says what the changes compare, or why there are none. */
-function comparisonNote({ regions, dimensions, sales_period: period, comparison, isWithheld }) {
+function comparisonNote({ regions, dimensions, sales_period: period, comparison, withheldFor }) {
   if (!regions && !dimensions.length) return null;
-  if (isWithheld) return t('shift.withheld');
+  if (withheldFor) return t(withheldFor);
   if (!comparison) return t('sales.not.compared');
   return t('sales.compared', { a: dateRange(period), b: dateRange(comparison) });
 }
@@ -265,11 +265,12 @@ const windowOf = query => query.days ?? (query.segment || listFilters(query).len
 
 const cardGrid = cards => (cards.some(Boolean) ? h('div', { class: 'card-grid' }, cards) : null);
 
-/** @type {(response: Object, query: Object) => Object} Drops the changes if the selection alone may explain them. */
-function withheldIfSelected(response, query) {
-  if (!response.selects_on_behaviour && !Object.values(moved(query)).some(Boolean)) return response;
+/** @type {(response: Object, query: Object) => Object} Drops the changes if the selection or late returns may explain them. */
+function withheldIfMisleading(response, query) {
+  const isSelected = response.selects_on_behaviour || Object.values(moved(query)).some(Boolean);
+  if (!isSelected && !response.awaits_refunds) return response;
   const dimensions = response.dimensions.map(dimension => ({ ...dimension, isWithheld: true }));
-  return { ...response, dimensions, comparison: null, isWithheld: true };
+  return { ...response, dimensions, comparison: null, withheldFor: isSelected ? 'shift.withheld' : 'refunds.not.compared' };
 }
 
 export default {
@@ -285,7 +286,7 @@ export default {
       ladder: q.ladder,
       dimension: q.dimension,
       region: q.region,
-    }).then(response => withheldIfSelected({ ...response, isDated: Boolean(q.period) }, q)),
+    }).then(response => withheldIfMisleading({ ...response, isDated: Boolean(q.period) }, q)),
   figures: response => response.total,
   period({ days, isDated, sales_period: shown }, { q }) {
     const options = [30, 90, 365].map(n => [lastDays(n), href('portraits', { ...q, days: n, period: null }), !isDated && n === days]),

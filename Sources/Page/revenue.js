@@ -49,21 +49,27 @@ const parts = ({ revenue, new_revenue: fresh }) =>
 
 /**
  * Describes the latest whole month, or else the latest.
- * @type {(response: {months: Month[], within_noise: boolean, large_change: boolean, filter?: Object}) => HTMLElement}
+ * @type {(response: {months: Month[], within_noise: boolean, large_change: boolean, filter?: Object,
+ *   many_refunds?: boolean, awaits_refunds?: boolean, sales_change?: Object}) => HTMLElement}
  */
-function headline({ months, within_noise, large_change, filter }) {
-  const month = months.findLast(m => m.complete) ?? months.at(-1),
-    { revenue, growth, year_before: before, new_revenue: fresh } = month,
+function headline(response) {
+  const { months, filter, awaits_refunds: isOnSales } = response,
+    month = months.findLast(m => m.complete) ?? months.at(-1),
+    { revenue, sales, refunds, year_before: before, new_revenue: fresh } = month,
+    { growth, within_noise, large_change } = isOnSales ? (response.sales_change ?? {}) : { ...response, growth: month.growth },
     period = month.complete ? t('during', { days: longName(month.month) }) : during(`${month.from}..${month.to}`),
     isNoise = within_noise && !large_change,
     isWithheld = filter?.selects_on_behaviour,
     isChanged = Math.abs(growth) >= 0.0005 && !isNoise && !isWithheld,
     isPerDay = isChanged && dayCount(months[months.indexOf(month) - 1]) !== dayCount(month),
     words = { x: shortMoney(revenue), period, change: pct(Math.abs(growth), 1) };
-  const title = t(isChanged ? `revenue.${isPerDay ? 'daily.' : ''}${growth > 0 ? 'rose' : 'fell'}` : 'overview.revenue', words);
+  const key = `${isOnSales ? 'refunds' : 'revenue'}.${isPerDay ? 'daily.' : ''}${growth > 0 ? 'rose' : 'fell'}`,
+    title = isChanged ? t(key, { ...words, x: shortMoney(isOnSales ? sales : revenue) }) : t('overview.revenue', words);
   const lead = [
+    response.many_refunds && sales !== null && t('refunds.sum', { ...words, sales: shortMoney(sales), refunds: shortMoney(refunds) }),
+    isOnSales && t(Number.isFinite(growth) ? 'refunds.awaited' : 'refunds.not.compared'),
     isWithheld ? t('shift.withheld') : isNoise && t('revenue.noise'),
-    before > 0 && t('revenue.year.before', { x: shortMoney(before) }),
+    before > 0 && !isOnSales && t('revenue.year.before', { x: shortMoney(before) }),
     revenue > 0 && fresh !== null && t('revenue.share', { x: pct(fresh / revenue) }),
   ].filter(Boolean);
   return heading(title, lead.join(' '), reportButton(months));
@@ -136,8 +142,8 @@ function bars(months) {
   });
 }
 
-/** @type {(months: Month[]) => HTMLElement} */
-function monthsCard(months) {
+/** @type {(response: {months: Month[], many_refunds?: boolean}) => HTMLElement} */
+function monthsCard({ months, many_refunds: showsRefunds }) {
   const title = t('revenue.title'),
     hasYearBefore = months.some(month => month.year_before !== null),
     keys = [
@@ -151,6 +157,8 @@ function monthsCard(months) {
   ];
   const columns = [
     { head: t('period.month'), cell: name },
+    showsRefunds && { head: t('refunds.sales'), num: true, cell: month => money(month.sales) },
+    showsRefunds && { head: t('refunds'), num: true, cell: month => money(month.refunds) },
     { head: t('money'), num: true, cell: month => h('b', {}, money(month.revenue)) },
     { head: t('revenue.new'), num: true, cell: month => money(month.new_revenue) },
     hasYearBefore && { head: t('revenue.before'), num: true, cell: month => money(month.year_before) },
@@ -256,6 +264,6 @@ export default {
     const { months, cohorts } = response;
     if (!hasRevenue(response)) return heading(t('revenue.none'), t('revenue.none.note'));
     const more = sections({ cohorts: [cohortsCard(cohorts)] });
-    return h('div', { class: 'stack' }, headline(response), monthsCard(months), more, disclosure(cohorts));
+    return h('div', { class: 'stack' }, headline(response), monthsCard(response), more, disclosure(cohorts));
   },
 };

@@ -20,6 +20,7 @@ const MOVERS_SHOWN = 3;
 /** @type {(now: number, before: number) => number} It drops the floating-point error, which could round a half down. */
 const exactChange = (now, before) => +(now - before).toFixed(names.currency_digits);
 const tone = x => (x < 0 ? 'worse' : x > 0 ? 'better' : null);
+const basisNote = ({ sales }) => (sales?.awaits_refunds ? t('refunds.before') : null);
 const isShown = change => change?.movers.length > 0;
 
 /** @type {(growth: number, isPerDay: boolean) => string} */
@@ -39,13 +40,20 @@ function moverLink(row, movers) {
 const moverName = (row, movers) => [moverLink(row, movers), row.display_name && [' (', h('bdi', {}, row.customer_id), ')']];
 const moverField = ({ field }) => (field ? fieldName(field) : t('customer'));
 
-/** @type {(change: ?Change) => ?Array} Returns the parts of the sentence, or null if there is nothing to say. */
-export function shiftSentence(change) {
+/** @type {(overview: Object) => Object} While many refunds are still to come, sales take the place of revenue. */
+export function onSalesIfDue(overview) {
+  const { sales, sales_change: change = null } = overview;
+  if (!sales?.awaits_refunds) return overview;
+  return { ...overview, change, revenue_by_day: sales.by_day, revenue_by_day_before: sales.by_day_before };
+}
+
+/** @type {(overview: {change: ?Change, sales?: Object}) => ?Array} Returns the parts of the sentence, if there is one. */
+export function shiftSentence({ change, sales }) {
   if (!change?.headline.length) return null;
   const { headline, movers, subject, now, before } = change,
     size = Math.abs(exactChange(now.revenue, before.revenue)),
     share = pct(size / before.revenue),
-    what = t(`shift.subject.${subject.replace('daily', 'revenue')}`),
+    what = t(`shift.subject.${subject.replace(/^(daily|revenue)/, sales?.awaits_refunds ? 'sales' : 'revenue')}`),
     cause = moverRows(movers).find(each => each.leading);
   return [
     t(`shift.${headline[0].phrase}`, { what, x: shortMoney(size), share }),
@@ -152,13 +160,15 @@ function chart({ period, comparison, revenue_by_day: now, revenue_by_day_before:
 /** @type {(overview: Object) => ?HTMLElement} The chart, and beside it the parts of the change. */
 export function revenueCard(overview) {
   const { change } = overview,
-    days = chart(overview);
-  if (!isShown(change)) return days && card({ title: t('overview.by.day') }, days);
-  return card({ title: t('shift'), kind: 'shift' }, days, waterfall(change, overview));
+    days = chart(overview),
+    note = basisNote(overview);
+  if (!isShown(change)) return days && card({ title: t('overview.by.day'), note }, days);
+  return card({ title: t('shift'), note, kind: 'shift' }, days, waterfall(change, overview));
 }
 
 /** @type {(overview: Object, q: Object<string, string>) => ?HTMLElement} Who gained and lost most, in the field `q.by`. */
-export function moversCard({ change }, q) {
+export function moversCard(overview, q) {
+  const { change } = overview;
   if (!isShown(change)) return null;
   const chosen = change.movers.find(each => each.field === q.by) ?? change.movers[0],
     options = change.movers.map(each => [moverField(each), href('overview', { ...q, by: each.field }), each === chosen]),
@@ -173,7 +183,7 @@ export function moversCard({ change }, q) {
       h('a', { class: 'text', href: href('overview', { ...q, movers: 'all' }) }, t('shift.more')),
     options.length > 1 && choices(title, options),
   ];
-  return card({ title, kind: 'shift movers', more }, side('gained'), side('lost'));
+  return card({ title, note: basisNote(overview), kind: 'shift movers', more }, side('gained'), side('lost'));
 }
 
 /** @type {(change: ?Change) => Array} Returns the sentences for the view's disclosure. */

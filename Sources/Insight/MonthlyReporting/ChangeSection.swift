@@ -14,7 +14,9 @@ struct ChangeSection {
 
     var headline: String? {
         guard let first = change.headline.first else { return nil }
-        let subject = change.subject.hasSuffix("guests") ? "revenue_without_guests" : "revenue"
+        let subject =
+            (change.periods.isBeforeRefunds ? "sales" : "revenue")
+            + (change.subject.hasSuffix("guests") ? "_without_guests" : "")
         let values = [
             "what": words.pageText("shift.subject.\(subject)") + words.pick("", "比上月"),
             "x": words.money(Double(abs(change.total.difference))),
@@ -64,7 +66,7 @@ struct ChangeSection {
             "x": words.percent(change.growth, isSigned: true),
         ]
         let notes: [String?] = [
-            words.pageText("shift.how", sizes),
+            change.periods.isBeforeRefunds ? words.pageText("refunds.before") : nil, words.pageText("shift.how", sizes),
             change.periods.differsInLength ? words.pageText("shift.lengths", lengths) : nil,
             words.pageText("shift.kinds"),
         ]

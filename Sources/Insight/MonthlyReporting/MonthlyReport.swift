@@ -6,11 +6,11 @@ import Rules
 
 package struct MonthlyReport {
     enum Metric: CaseIterable {
-        case revenue, orders, averageOrder, buyers, newCustomers, repeatRate, secondOrderRate, churnRate
+        case sales, refunds, revenue, orders, averageOrder, buyers, newCustomers, repeatRate, secondOrderRate, churnRate
 
         /// Whether the metric grows in proportion to the days of a month.
-        var isSum: Bool { [.revenue, .orders, .newCustomers, .churnRate].contains(self) }
-        var isMoney: Bool { self == .revenue || self == .averageOrder }
+        var isSum: Bool { [.sales, .refunds, .revenue, .orders, .newCustomers, .churnRate].contains(self) }
+        var isMoney: Bool { [.sales, .refunds, .revenue, .averageOrder].contains(self) }
         var isRate: Bool { [.repeatRate, .secondOrderRate, .churnRate].contains(self) }
     }
 
@@ -39,6 +39,7 @@ package struct MonthlyReport {
     package private(set) var ladders: [Ladder] = []
 
     package var previous: DayRange { period.days(comparedBy: .previous) }
+    var awaitsRefunds: Bool { aggregates.days.awaitsRefunds(period.days) }
     var yearBefore: DayRange { period.days(comparedBy: .year) }
     /// The thirteen months up to and including the report's month. If that month is unfinished, the other months are
     /// truncated to the same number of days.
@@ -62,6 +63,8 @@ package struct MonthlyReport {
         let common = [previous, yearBefore].map { PeriodPair(period.days, earlier: $0).commonDays }
         for days in Set(months + common.flatMap { [$0.days, $0.earlier] }) {
             let found: [Metric: Double?] = [
+                .sales: orders.hasManyRefunds ? orders.sales(days).map { Double($0) } : nil,
+                .refunds: orders.hasManyRefunds ? orders.refunds(days).map { Double($0) } : nil,
                 .revenue: daily.revenue(days).map { Double($0) },
                 .orders: orders.totals(days).map { Double($0.orders) },
                 .averageOrder: orders.totals(days)?.averageOrder.map { Double($0) },
@@ -85,9 +88,10 @@ package struct MonthlyReport {
     func value(_ metric: Metric, in days: DayRange) -> Double? { values[metric]?[days] }
 
     /// Returns the metric in this month and in an earlier one, adjusted for their lengths. Returns nil if the report's
-    /// filter alone may explain the difference.
+    /// filter alone may explain the difference, or the refunds that are still to come.
     func likeForLike(_ metric: Metric, since earlier: DayRange) -> (now: Double, before: Double)? {
         guard !aggregates.selectsOnBehaviour, let values = values[metric] else { return nil }
+        if awaitsRefunds && metric != .sales && metric != .churnRate { return nil }
         if metric == .averageOrder { return values[period.days].flatMap { now in values[earlier].map { (now, $0) } } }
         return PeriodPair(period.days, earlier: earlier).likeForLike(values, isSum: metric.isSum)
     }

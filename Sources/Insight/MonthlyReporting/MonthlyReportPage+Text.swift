@@ -15,7 +15,7 @@ extension MonthlyReportPage {
         let verdict = isWithheld ? "shift.withheld" : change?.isLarge == false ? "revenue.noise" : nil
         let sentences = [
             ChangeSection(change, words)?.headline,
-            words.sentences([revenueSentence, verdict.map { words.pageText($0) }, guestsSentence]),
+            words.sentences([revenueSentence, verdict.map { words.pageText($0) }, guestsSentence]), refundsSentence,
             isWithheld ? nil : topRungSentence,
             rates.isEmpty ? nil : rates, campaigns.summary,
             findings.isEmpty ? nil : review,
@@ -24,14 +24,16 @@ extension MonthlyReportPage {
     }
 
     private var revenueSentence: String {
-        guard let revenue = report.value(.revenue, in: days) else {
+        let metric: MonthlyReport.Metric =
+            report.awaitsRefunds && report.value(.sales, in: days) != nil ? .sales : .revenue
+        guard let revenue = report.value(metric, in: days) else {
             return words.pick("Revenue data for this month is incomplete.", "本月的收入数据不完整。")
         }
         // The opening sentence has already stated a large change from the previous month, though not per day.
         let isStated = change?.isLarge == true && report.previous.length == days.length
         let months = isStated ? [report.yearBefore] : [report.previous, report.yearBefore]
         let comparisons = months.compactMap { other -> String? in
-            guard let (now, earlier) = report.likeForLike(.revenue, since: other), earlier > 0 else { return nil }
+            guard let (now, earlier) = report.likeForLike(metric, since: other), earlier > 0 else { return nil }
             let (change, month) = (now / earlier - 1, words.month(of: other.lowerBound))
             let daily = other.length == days.length ? "" : words.pick(" per day", "日均")
             if abs(change) < 0.0005 { return words.pick("the same\(daily) as in \(month)", "\(daily)与 \(month)持平") }
@@ -41,10 +43,24 @@ extension MonthlyReportPage {
                 "\(daily)比 \(month)\(change > 0 ? "增长" : "下降") \(size)")
         }
         let (amount, isComplete) = (words.money(revenue), report.period.isComplete)
-        let start = words.pick(
-            "Revenue \(isComplete ? "was" : "so far is") \(amount)", "本月\(isComplete ? "" : "至今")净收入 \(amount)")
+        let subject =
+            metric == .sales
+            ? "Sales before refunds \(isComplete ? "were" : "so far are")"
+            : "Revenue \(isComplete ? "was" : "so far is")"
+        let start = words.pick("\(subject) \(amount)", "本月\(isComplete ? "" : "至今")\(name(of: metric)) \(amount)")
         let rest = comparisons.joined(separator: words.pick(" and ", "，"))
         return start + (rest.isEmpty ? "" : words.pick(", ", "，") + rest) + words.pick(".", "。")
+    }
+
+    private var refundsSentence: String? {
+        guard let sales = report.value(.sales, in: days), let refunds = report.value(.refunds, in: days) else {
+            return nil
+        }
+        let values = ["sales": sales, "refunds": refunds, "x": sales - refunds].mapValues { words.money($0) }
+        let awaited = report.value(.sales, in: report.previous) == nil ? "refunds.not.compared" : "refunds.awaited"
+        return words.sentences([
+            words.pageText("refunds.sum", values), report.awaitsRefunds ? words.pageText(awaited) : nil,
+        ])
     }
 
     private var guestsSentence: String? {
@@ -78,7 +94,8 @@ extension MonthlyReportPage {
     private func rateSentence(_ metric: MonthlyReport.Metric) -> String? {
         guard let now = report.value(metric, in: days).map({ words.percent($0) }) else { return nil }
         let name = name(of: metric).lowercased()
-        guard let before = report.value(metric, in: report.previous).map({ words.percent($0) }) else {
+        let isPremature = report.awaitsRefunds && metric == .repeatRate
+        guard !isPremature, let before = report.value(metric, in: report.previous).map({ words.percent($0) }) else {
             return words.pick("The \(name) was \(now).", "\(name)为 \(now)。")
         }
         return words.pick(
@@ -139,6 +156,8 @@ extension MonthlyReportPage {
 
     func name(of metric: MonthlyReport.Metric) -> String {
         switch metric {
+        case .sales: words.pageText("shift.subject.sales")
+        case .refunds: words.pageText("refunds")
         case .revenue: words.pick("Revenue", "净收入")
         case .orders: words.pick("Orders", "订单数")
         case .averageOrder: words.pick("Average order", "客单价")
@@ -152,6 +171,8 @@ extension MonthlyReportPage {
 
     private func definition(of metric: MonthlyReport.Metric) -> String {
         switch metric {
+        case .sales: words.pick("The value of the month’s orders, including returned ones.", "本月订单的金额，含已退回的订单。")
+        case .refunds: words.pick("What has been refunded of those orders so far.", "这些订单至今已退还的金额。")
         case .revenue:
             words.pick(
                 "The value of the month’s orders, net of refunds. Refunds issued later are also deducted.",

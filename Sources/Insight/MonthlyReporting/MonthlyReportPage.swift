@@ -221,7 +221,9 @@ package struct MonthlyReportPage {
         }
         let difference = metric.isRate ? now - value : now / value - 1
         let change = metric.isRate ? words.points(difference) : words.percent(difference, isSigned: true)
-        let tone: Markup = abs(difference) < 0.0005 ? "" : (difference > 0) == (metric != .churnRate) ? "good" : "bad"
+        let tone: Markup =
+            abs(difference) < 0.0005
+            ? "" : (difference > 0) == ![.churnRate, .refunds].contains(metric) ? "good" : "bad"
         let isAdjusted = month.length != days.length && metric != .averageOrder
         let basis: Markup = isAdjusted ? "<br><small>\(format(metric, value)) → \(format(metric, now))</small>" : ""
         return "<span class=\"\(tone)\">\(change)</span>\(basis)"
@@ -247,12 +249,16 @@ package struct MonthlyReportPage {
         let aggregates = report.aggregates
         guard aggregates.prospects + aggregates.visitors > 0 else { return [] }
         let (prospects, visitors) = (words.count(aggregates.prospects), words.count(aggregates.visitors))
-        let today = words.date(aggregates.today)
+        let (today, returned) = (words.date(aggregates.today), words.count(aggregates.returnedEverything))
         let text = words.sentences([
             words.pick(
                 "Tiers and the churn rate count only customers who have bought, unless their rules read only clicks.",
                 "分层和流失率只统计买过的客户，只看点击的分层除外。"),
-            words.pick("Prospects without an order on \(today): \(prospects).", "\(today)没有订单的潜客：\(prospects)。"),
+            aggregates.returnedEverything > 0
+                ? words.pick(
+                    "Prospects on \(today): \(prospects), of whom \(returned) returned every order.",
+                    "\(today)的潜客：\(prospects)，其中 \(returned) 位退回了所有订单。")
+                : words.pick("Prospects without an order on \(today): \(prospects).", "\(today)没有订单的潜客：\(prospects)。"),
             aggregates.visitors > 0 ? words.pick("Visitors: \(visitors).", "访客：\(visitors)。") : nil,
         ])
         return [.note(text)]

@@ -5,15 +5,30 @@ import Rules
 import Worker
 
 extension Cockpit {
+    /// Returns the change in sales before refunds, or nil unless it takes the place of the change in revenue.
+    func salesChange(_ aggregates: CustomerAggregates, _ periods: PeriodPair, _ guests: GuestRevenue? = nil)
+        throws(Problem) -> RevenueChange?
+    {
+        guard aggregates.days.awaitsRefunds(periods.days), aggregates.days.sales(periods.earlier) != nil else {
+            return nil
+        }
+        var periods = periods
+        periods.isBeforeRefunds = true
+        return try revenueChange(aggregates, periods, guests)
+    }
+
     /// Returns the change among the customers of `aggregates`, or nil unless every order of both periods is known.
     func revenueChange(_ aggregates: CustomerAggregates, _ periods: PeriodPair, _ guests: GuestRevenue? = nil)
         throws(Problem) -> RevenueChange?
     {
         guard let now = aggregates.days.totals(periods.days), let before = aggregates.days.totals(periods.earlier),
-            before.revenue > 0, aggregates.metadata.respondingShards == aggregates.metadata.shardCount
+            before.revenue > 0 || periods.isBeforeRefunds,
+            aggregates.metadata.respondingShards == aggregates.metadata.shardCount
         else { return nil }
         // Both periods are over, so a new scan is needed at once only if a late order or a refund changed their totals.
-        let key = "\(aggregates.today) \(periods) \(now) \(before) \(aggregates.filter?.condition ?? "")"
+        let refunds = [periods.days, periods.earlier].map(aggregates.days.refunds)
+        let key =
+            "\(aggregates.today) \(periods) \(now) \(before) \(refunds) \(aggregates.days.hasManyRefunds) \(aggregates.filter?.condition ?? "")"
         // A customer who has since been erased or merged must not be named.
         func isCurrent(_ cached: RevenueChange?) -> Bool {
             let ids = cached?.customerIDs ?? []

@@ -30,7 +30,9 @@ extension Cockpit {
         let shown = try readHistory { () throws(DatabaseFailure) in try sourced.showing(period) }
         let periods = PeriodPair(period.days, earlier: report.previous)
         let guests = GuestRevenue(options.guestSales(), periods, shown)
-        var change = try revenueChange(aggregates, periods, guests)
+        let awaitsRefunds = aggregates.days.awaitsRefunds(period.days)
+        var change =
+            try awaitsRefunds ? salesChange(aggregates, periods, guests) : revenueChange(aggregates, periods, guests)
         if let ids = change?.customerIDs { change?.names = properNames(of: ids, for: principal) }
         var page = MonthlyReportPage(
             report: report, accuracy: accuracy,

@@ -76,14 +76,16 @@ extension Cockpit {
         let guests = GuestRevenue(options.guestSales(), periods, shown)
         let health = health()
         let missing = health.pulls.missingOrders(thatCouldChange: periods, daily.aggregates)
-        var change = missing == nil ? try revenueChange(daily.aggregates, periods, guests) : nil
-        if let ids = change?.customerIDs {
-            change?.names = displayNames(of: ids, daily.aggregates.rules, for: principal) ?? [:]
+        func named(_ change: RevenueChange?) -> RevenueChange? {
+            guard var change else { return nil }
+            change.names = displayNames(of: change.customerIDs, daily.aggregates.rules, for: principal) ?? [:]
+            return change
         }
         var overview = Overview(
             daily: shown, record: try alertAggregates(daily, breaks: breaks), period: period, comparison: comparison,
             heldBackRefit: options.heldBackRefit(), sourceAlerts: options.sources()?.alerts(now: options.now()) ?? [],
-            change: change)
+            change: missing == nil ? named(try revenueChange(daily.aggregates, periods, guests)) : nil)
+        if missing == nil { overview.salesChange = named(try salesChange(daily.aggregates, periods, guests)) }
         overview.guests = guests
         let past = try reconstructedPast(shown.sources.keys.sorted().map(shown.source))
         return try readHistory { () throws(DatabaseFailure) in
@@ -136,13 +138,23 @@ extension Cockpit {
     func revenue(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let daily = try dailyAggregates(request, needsMoves: false)
         let month = try Period(month: nil, firstDay: daily.firstDay, lastWholeDay: daily.aggregates.lastWholeDay)
-        let change = try revenueChange(
-            daily.aggregates, PeriodPair(month.days, earlier: month.days(comparedBy: .previous)))
+        let periods = PeriodPair(month.days, earlier: month.days(comparedBy: .previous))
+        let change = try revenueChange(daily.aggregates, periods)
+        let ofSales = try salesChange(daily.aggregates, periods)
         return json { json in
             daily.aggregates.metadata.write(to: json)
             daily.aggregates.writeFilter(omitting: daily.omittedOrders, to: json)
             json.bool("within_noise", change?.isReal == false)
             json.bool("large_change", change?.isLarge == true)
+            json.bool("many_refunds", daily.aggregates.days.hasManyRefunds)
+            json.bool("awaits_refunds", daily.aggregates.days.awaitsRefunds(month.days))
+            if let ofSales {
+                json.object("sales_change") {
+                    json.ratio("growth", ofSales.growth)
+                    json.bool("within_noise", !ofSales.isReal)
+                    json.bool("large_change", ofSales.isLarge)
+                }
+            }
             RevenueReport(daily: daily).write(to: json)
         }
     }

@@ -82,8 +82,9 @@ package struct OrderBreakdown: Mergeable {
         }
     }
 
-    let days: DayRange
-    let earlier: DayRange
+    private let periods: PeriodPair
+    var days: DayRange { periods.days }
+    var earlier: DayRange { periods.earlier }
     private let regionField: Int?
     private(set) var all = OrderChange()
     private(set) var customers = Movers()
@@ -99,9 +100,9 @@ package struct OrderBreakdown: Mergeable {
     /// One customer's values of one dimension. It is a property so that its memory is reused.
     private var occurrences: [(code: UInt32, net: Int64, isRecent: Bool)] = []
 
-    /// `earlier` must end before `days` begins. `region` is the field index of a text attribute.
-    init(_ days: DayRange, earlier: DayRange, region: Int?, _ schema: PortraitSchema) {
-        (self.days, self.earlier, regionField) = (days, earlier, region)
+    /// The periods must not overlap. `region` is the field index of a text attribute.
+    init(_ periods: PeriodPair, region: Int?, _ schema: PortraitSchema) {
+        (self.periods, regionField) = (periods, region)
         dimensions = schema.dimensions.map { _ in Split() }
     }
 
@@ -109,10 +110,12 @@ package struct OrderBreakdown: Mergeable {
     package mutating func count(_ ordinal: Int, _ reader: CustomerReader) {
         if let (dimension, text) = focus {
             let portrait = reader.portrait(of: ordinal)
-            if hasOrdered(text, in: dimension, portrait) { count(dimension, of: portrait) }
+            let orders = orders(of: ordinal, reader, portrait)
+            if orders.contains(where: { has(text, in: dimension, $0, portrait) }) {
+                count(dimension, of: orders, portrait)
+            }
             return
         }
-        let periods = PeriodPair(days, earlier: earlier)
         let purchases = Self.purchases(of: ordinal, reader, periods)
         if purchases.hasRolledUp { hasAllDimensions = false }
         let part = SplitPart(
@@ -135,7 +138,9 @@ package struct OrderBreakdown: Mergeable {
             regions.known.add(customer: purchases)
             regions.values.update(code: UInt32(code), portrait) { $0.add(customer: purchases) }
         }
-        for dimension in dimensions.indices { count(dimension, of: portrait) }
+        if dimensions.isEmpty { return }
+        let orders = orders(of: ordinal, reader, portrait)
+        for dimension in dimensions.indices { count(dimension, of: orders, portrait) }
     }
 
     static func purchases(of ordinal: Int, _ reader: CustomerReader, _ periods: PeriodPair) -> Purchases {
@@ -146,6 +151,15 @@ package struct OrderBreakdown: Mergeable {
             if days.contains(day) || earlier.contains(day) { purchases.add(net: net, isRecent: days.contains(day)) }
         }
         reader.forEachOrder(of: ordinal) { day, net, isCounted in if isCounted { add(day, net) } }
+        for refund in periods.isBeforeRefunds ? reader.refunds(of: ordinal) : [] {
+            if refund.isWhole {
+                add(refund.day, refund.amount)
+            } else if days.contains(refund.day) {
+                purchases.now.revenue += Int128(refund.amount)
+            } else if earlier.contains(refund.day) {
+                purchases.before.revenue += Int128(refund.amount)
+            }
+        }
         if let rolledUp, rolledUp.overlaps(days) || rolledUp.overlaps(earlier) {
             purchases.hasRolledUp = true
             reader.forEachArchivedOrder(of: ordinal, add)
@@ -153,19 +167,30 @@ package struct OrderBreakdown: Mergeable {
         return purchases
     }
 
-    private func hasOrdered(_ text: [UInt8], in dimension: Int, _ portrait: Portrait) -> Bool {
-        portrait.orders.contains { order in
-            (days.contains(order.day) || earlier.contains(order.day))
-                && portrait.values(of: order, dimension: dimension).contains {
-                    portrait.text(withCode: $0.code).elementsEqual(text)
-                }
+    /// Returns the customer's orders of both periods. Before refunds, their `net` is their whole amount.
+    private func orders(of ordinal: Int, _ reader: CustomerReader, _ portrait: Portrait) -> [Portrait.Order] {
+        var orders = portrait.orders
+        if periods.isBeforeRefunds {
+            let refunds = reader.refunds(of: ordinal)
+            let amounts = Dictionary(refunds.map { ($0.key, $0.amount) }, uniquingKeysWith: +)
+            for index in orders.indices { orders[index].net += amounts[orders[index].key] ?? 0 }
+            orders += refunds.filter(\.isWhole).map {
+                Portrait.Order(key: $0.key, time: $0.time, day: $0.day, net: $0.amount)
+            }
+        }
+        return orders.filter { days.contains($0.day) || earlier.contains($0.day) }
+    }
+
+    private func has(_ text: [UInt8], in dimension: Int, _ order: Portrait.Order, _ portrait: Portrait) -> Bool {
+        portrait.values(of: order, dimension: dimension).contains {
+            portrait.text(withCode: $0.code).elementsEqual(text)
         }
     }
 
-    private mutating func count(_ dimension: Int, of portrait: Portrait) {
+    private mutating func count(_ dimension: Int, of orders: [Portrait.Order], _ portrait: Portrait) {
         var known = Purchases()
         occurrences.removeAll(keepingCapacity: true)
-        for order in portrait.orders where days.contains(order.day) || earlier.contains(order.day) {
+        for order in orders {
             let (values, isRecent) = (portrait.values(of: order, dimension: dimension), days.contains(order.day))
             if !values.isEmpty { known.add(net: order.net, isRecent: isRecent) }
             if values.count > 1 { dimensions[dimension].hasAmounts = false }

@@ -31,7 +31,7 @@ extension RevenueChange {
 
     /// The clauses of the sentence. There are none if the change is small, or if the selection alone may explain it.
     package var headline: [Clause] {
-        guard isLarge, !isWithheld else { return [] }
+        guard isLarge, !isWithheld, !isPremature else { return [] }
         let first = Clause(phrase: total.difference < 0 ? "fell" : "rose")
         if isOffsetByGuests { return [first, Clause(phrase: "but.guests")] }
         // The API's clauses have only regions and values, so a customer is marked in their table instead.
@@ -41,7 +41,7 @@ extension RevenueChange {
 
     /// The one cause that the sentence names. A customer comes before their region.
     package var leadingCause: Cause? {
-        guard isLarge, !isOffsetByGuests else { return nil }
+        guard isLarge, !isPremature, !isOffsetByGuests else { return nil }
         let found = tables.compactMap { explanation(in: $0) }
         return found.first(where: \.isCustomer) ?? found.max { abs($0.difference) < abs($1.difference) }
     }

@@ -67,6 +67,8 @@ package struct RevenueChange: Sendable {
     package let isReal: Bool
     /// Whether the report's filter alone may explain any change.
     package let isWithheld: Bool
+    /// Whether this is the change after refunds, although many of them are still to come. It then has no headline.
+    let isPremature: Bool
     /// What is known about the orders without a customer, which the totals leave out.
     package var guests: GuestRevenue?
     /// The values that moved both against their own past and against the others, the largest impact first.
@@ -94,11 +96,12 @@ package struct RevenueChange: Sendable {
         _ aggregates: CustomerAggregates, _ periods: PeriodPair, scan: ([OrderBreakdown]) -> [OrderBreakdown]?
     ) {
         let schema = aggregates.rules.schema
-        let empty = OrderBreakdown(periods.days, earlier: periods.earlier, region: schema.regionField, schema)
+        let empty = OrderBreakdown(periods, region: schema.regionField, schema)
         guard let breakdown = scan([empty])?.first, breakdown.all.before.revenue > 0 else { return nil }
         let total = breakdown.all
         let steady = aggregates.days.steadyShares(breakdown.days, earlier: breakdown.earlier)
         (self.total, self.periods, isWithheld) = (total, periods, aggregates.selectsOnBehaviour)
+        isPremature = !periods.isBeforeRefunds && aggregates.days.awaitsRefunds(periods.days)
         kinds = OrderBreakdown.CustomerKind.allCases.map { ($0, breakdown.kinds[$0] ?? OrderChange()) }
         split = SplitPart.allCases.map { part in
             let filter = OrderFilter(split: SplitPart.Filter(part: part, periods: periods))

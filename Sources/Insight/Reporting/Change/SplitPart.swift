@@ -24,14 +24,17 @@ package enum SplitPart: String, CaseIterable, Sendable {
         let part: SplitPart
         let periods: PeriodPair
 
-        var text: String { "\(part.rawValue),\(periods.earlier.text),\(periods.days.text)" }
+        var text: String {
+            "\(part.rawValue),\(periods.earlier.text),\(periods.days.text)\(periods.isBeforeRefunds ? ",sales" : "")"
+        }
     }
 }
 
 extension SplitPart.Filter {
     init(text: String) throws(Problem) {
         let words = text.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        guard words.count == 3, let part = SplitPart(rawValue: words[0]), let earlier = DayRange(text: words[1]),
+        guard words.count == 3 || words.dropFirst(3) == ["sales"], let part = SplitPart(rawValue: words[0]),
+            let earlier = DayRange(text: words[1]),
             let days = DayRange(text: words[2]), earlier.upperBound < days.lowerBound
         else {
             let parts = SplitPart.allCases.map(\.rawValue).joined(separator: ", ")
@@ -40,6 +43,8 @@ extension SplitPart.Filter {
                 "expected one of \(parts), an earlier range of days and a later one, such as "
                     + "both,2026-01-01..2026-01-31,2026-02-01..2026-02-28")
         }
-        self.init(part: part, periods: PeriodPair(days, earlier: earlier))
+        var periods = PeriodPair(days, earlier: earlier)
+        periods.isBeforeRefunds = words.count > 3
+        self.init(part: part, periods: periods)
     }
 }

@@ -93,6 +93,7 @@ extension CustomerAggregates {
     func writeNonBuyers(to json: JSONWriter) {
         json.object("prospects") {
             json.number("customers", Int64(prospects))
+            json.number("returned_everything", Int64(returnedEverything))
             json.string("where", narrowed("orders_total == 0"))
         }
         json.number("visitors", filter == nil ? Int64(visitors) : nil)

@@ -38,6 +38,11 @@ struct OrderFilter: Hashable, Sendable {
         reader.forEachArchivedOrder(of: ordinal) { day, _ in add(day) }
         if let split {
             let periods = split.periods
+            for refund in periods.isBeforeRefunds ? reader.refunds(of: ordinal) : [] where refund.isWhole {
+                firstDay = min(firstDay, refund.day)
+                orderedNow = orderedNow || periods.days.contains(refund.day)
+                orderedBefore = orderedBefore || periods.earlier.contains(refund.day)
+            }
             if !orderedNow && isUnknown(periods.days) || !orderedBefore && isUnknown(periods.earlier) { return nil }
             let part = SplitPart(orderedNow: orderedNow, orderedBefore: orderedBefore, firstDay: firstDay, periods)
             if part != split.part { return false }

@@ -64,6 +64,8 @@ struct PortraitCounts: Mergeable {
     private(set) var sales: OrderBreakdown
     /// Whether all orders of the earlier period in `sales` are known.
     let isCompared: Bool
+    /// Whether refunds that are still to come would make every value seem to rise.
+    let awaitsRefunds: Bool
     /// Whether `sales` covers other days than the window of the other counts.
     let hasChosenPeriod: Bool
     /// Whether orders of the chosen period may have been rolled up, which deletes their dimensions.
@@ -79,7 +81,9 @@ struct PortraitCounts: Mergeable {
         let earlier = chosen?.earlier ?? wholeDays.earlier(by: layout.days)
         isCompared = shop.days.covers(earlier)
         let window = isCompared ? wholeDays : DayRange(length: layout.days, until: shop.today)
-        sales = OrderBreakdown(chosen?.days ?? window, earlier: earlier, region: layout.region, layout.schema)
+        sales = OrderBreakdown(
+            PeriodPair(chosen?.days ?? window, earlier: earlier), region: layout.region, layout.schema)
+        awaitsRefunds = shop.days.awaitsRefunds(chosen?.days ?? window)
         let (schema, rungCount) = (layout.schema, layout.ladderSource?.rungs.count ?? 0)
         attributes = schema.attributes.indices.filter { schema.attributes[$0].type != .contact }
             .map { Distribution(schema, field: $0) }

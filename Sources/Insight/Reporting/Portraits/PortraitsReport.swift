@@ -23,6 +23,7 @@ package struct PortraitsReport {
         json.number("days", layout.days)
         json.string("currency", currency)
         json.bool("selects_on_behaviour", selectsOnBehaviour)
+        json.bool("awaits_refunds", counts.awaitsRefunds)
         json.object("sales_period") { counts.sales.days.write(to: json) }
         if counts.isCompared {
             json.object("comparison") { counts.sales.earlier.write(to: json) }

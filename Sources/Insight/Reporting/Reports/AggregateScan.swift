@@ -124,12 +124,16 @@ extension CustomerAggregates {
             positions.removeAll(keepingCapacity: true)
             var yearlySpend: Int64 = 0
             var rolledUpDays: DayRange?
+            let refunds = reader.refunds(of: ordinal)
+            for refund in refunds { days.add(refund) }
+            if features.ordersTotal == 0 && !refunds.isEmpty { returnedEverything += 1 }
             if features.ordersTotal > 0 {
                 ordered += 1
                 if features.ordersTotal > 1 { orderedAgain += 1 }
                 if let rolledUp = reader.rolledUpDays(of: ordinal) {
                     if today - rolledUp.upperBound < YearlySpend.days { customersWithIncompleteYear += 1 }
                     if !days.hasArchive { rolledUpDays = rolledUp }
+                    days.newestArchived = max(days.newestArchived, rolledUp.upperBound)
                     reader.forEachArchivedOrder(of: ordinal) { orders.append(($0, $1, true)) }
                 }
                 reader.forEachOrder(of: ordinal) { day, net, isCounted in

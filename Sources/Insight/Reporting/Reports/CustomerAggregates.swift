@@ -45,6 +45,8 @@ package struct CustomerAggregates: Sendable {
     package var visitors = 0
     package var ordered = 0
     var orderedAgain = 0
+    /// The number of prospects who did order, but have returned everything.
+    package var returnedEverything = 0
     /// The number of customers who need one more order to reach the top rung.
     var oneOrderShort = 0
     /// The number of customers whose yearly spend is incomplete, because a size limit caused some of their orders to be
@@ -103,6 +105,7 @@ package struct CustomerAggregates: Sendable {
         customers += other.customers
         visitors += other.visitors
         ordered += other.ordered
+        returnedEverything += other.returnedEverything
         orderedAgain += other.orderedAgain
         oneOrderShort += other.oneOrderShort
         customersWithIncompleteYear += other.customersWithIncompleteYear

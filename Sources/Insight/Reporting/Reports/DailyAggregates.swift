@@ -53,6 +53,7 @@ package struct DailyAggregates {
         var daily = try DailyAggregates(selection, nil)
         (daily.firstDay, daily.selection) = (firstDay, past)
         daily.isSimulated = isSimulated
+        daily.aggregates.days.hasManyRefunds = aggregates.days.hasManyRefunds
         daily.firstRungCountDay = try selection.ladders.indices.first.flatMap(daily.firstCountedDay)
         if firstRevenueDay < daily.firstRevenueDay { daily.omittedOrders = [.oldOrders] }
         return daily

@@ -1,5 +1,6 @@
 // Per-day order aggregates. The totals for any reporting period are summed from them, so one customer scan serves all
 // periods.
+import Engine
 
 package struct OrderDays: Sendable {
     /// `net` is the amount after refunds in minor units. A fully refunded order is not counted.
@@ -35,6 +36,9 @@ package struct OrderDays: Sendable {
     /// Without an archive of all orders, reports go back 37 months. The daemon's state keeps imported orders for 400
     /// days after the import, however old they are.
     private static let daysWithoutArchive = 37 * 31
+    private static let maxOrdinaryRefunds = 0.05
+    /// The number of days after a period's end in which its refunds are taken to arrive.
+    private static let refundDays: Int64 = 60
     /// The number of monthly cohorts to track, not counting the current month.
     static let cohorts = 25
     /// An upper bound on the number of days that the tracked cohorts span, including the current month.
@@ -54,6 +58,10 @@ package struct OrderDays: Sendable {
     var rangeBuyers: RangeBuyers?
     /// The day of the newest order that has been rolled up into a total.
     private var newestRolledUp = Int64.min
+    /// The same for an order that is only in the archive, which lacks its refunds.
+    var newestArchived = Int64.min
+    /// Whether refunds took over `maxOrdinaryRefunds` of the last year's sales. A filtered scan gets the shop's value.
+    package var hasManyRefunds = false
 
     /// The arrays below hold one or more runs, stored back to back. A run has `dayCount` elements, one for each day
     /// from `start` to today.
@@ -62,6 +70,8 @@ package struct OrderDays: Sendable {
     /// The month number of each day.
     private let months: [Int64]
     private var totals: [Totals]
+    /// What has been refunded of each day's orders, in minor units.
+    private var refunds: [Int128]
     /// The revenue from customers whose first order was in the same month.
     private var newRevenue: [Int128]
     /// One run for each rung (segment) of each ladder (segmentation).
@@ -87,6 +97,7 @@ package struct OrderDays: Sendable {
         start = today - Int64(dayCount) + 1
         months = (start...today).map(CalendarUnit.month.number)
         totals = Array(repeating: Totals(), count: dayCount)
+        refunds = Array(repeating: 0, count: dayCount)
         newRevenue = Array(repeating: 0, count: dayCount)
         rungTotals = Array(repeating: Totals(), count: rungs * dayCount)
         rollingBuyers = Array(repeating: Buyers(), count: Period.lengths.count * dayCount)
@@ -120,6 +131,10 @@ package struct OrderDays: Sendable {
             }
             (previous, beforePrevious) = (index, previous)
         }
+    }
+
+    mutating func add(_ refund: OrderRefund) {
+        if refund.day >= start && refund.day <= today { refunds[Int(refund.day - start)] += Int128(refund.amount) }
     }
 
     /// Counts the customer as a buyer or repeat buyer in each rolling period that contains this order, unless their
@@ -167,6 +182,8 @@ package struct OrderDays: Sendable {
     mutating func add(_ other: OrderDays) {
         newestRolledUp = max(newestRolledUp, other.newestRolledUp)
         for index in totals.indices { totals[index].add(other.totals[index]) }
+        newestArchived = max(newestArchived, other.newestArchived)
+        for index in refunds.indices { refunds[index] += other.refunds[index] }
         for index in newRevenue.indices { newRevenue[index] += other.newRevenue[index] }
         for index in rungTotals.indices { rungTotals[index].add(other.rungTotals[index]) }
         for index in rollingBuyers.indices { rollingBuyers[index].add(other.rollingBuyers[index]) }
@@ -188,6 +205,10 @@ package struct OrderDays: Sendable {
             if previousAge - age > 365 { opening = today - Int64(age) }
             earlierOrders += orders[age]
             previousAge = age
+        }
+        let year = min(max(first, newestArchived + 1, today - 364), today)...today
+        if let refunded = refunds(year), let sold = sales(year) {
+            hasManyRefunds = Double(refunded) > OrderDays.maxOrdinaryRefunds * Double(sold)
         }
     }
 
@@ -216,6 +237,21 @@ package struct OrderDays: Sendable {
     package func totals(_ days: DayRange, rung: Int? = nil) -> Totals? {
         guard covers(days) else { return nil }
         return (rung == nil ? totals : rungTotals)[indices(days, run: rung ?? 0)].reduce(into: Totals()) { $0.add($1) }
+    }
+
+    /// Returns what has been refunded of the orders of `days`, or nil unless all those orders are retained.
+    package func refunds(_ days: DayRange) -> Int128? {
+        covers(days) && days.lowerBound > newestArchived ? refunds[indices(days)].reduce(0, +) : nil
+    }
+
+    /// Returns the value of the orders before refunds.
+    package func sales(_ days: DayRange) -> Int128? {
+        refunds(days).flatMap { refunded in totals(days).map { $0.revenue + refunded } }
+    }
+
+    /// Returns whether so many refunds of these days may be still to come that only their sales can be compared.
+    package func awaitsRefunds(_ days: DayRange) -> Bool {
+        hasManyRefunds && today - days.upperBound < OrderDays.refundDays
     }
 
     /// Returns the revenue from customers in the month of their first order.

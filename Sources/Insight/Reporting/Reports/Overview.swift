@@ -15,6 +15,8 @@ package struct Overview {
     /// These apply under any filter, because the figures of every selection may lack orders.
     var sourceAlerts: [Alerts.Alert] = []
     var change: RevenueChange?
+    /// The change in sales before refunds, if it takes the place of `change`.
+    package var salesChange: RevenueChange?
     package var guests: GuestRevenue?
 
     package init(
@@ -69,6 +71,8 @@ package struct Overview {
             json.string("change", nil)
         }
         let digits = aggregates.rules.currencyExponent
+        if let salesChange { json.object("sales_change") { salesChange.write(digits: digits, to: json) } }
+        json.object("sales") { writeSales(compared, to: json) }
         if let guests {
             json.object("guests") { guests.write(digits: digits, to: json) }
         } else {
@@ -99,6 +103,28 @@ package struct Overview {
         aggregates.writeNonBuyers(to: json)
         let alerts = try Alerts.heldBackRefit(aggregates.filter == nil ? heldBackRefit : nil) + Alerts(record).alerts
         json.array("alerts") { for alert in sourceAlerts + alerts { alert.write(to: json) } }
+    }
+
+    private func writeSales(_ compared: DayRange, to json: JSONWriter) {
+        let (orders, digits) = (aggregates.days, aggregates.rules.currencyExponent)
+        json.decimal("value", orders.sales(period.days), digits: digits)
+        json.decimal("previous", orders.sales(compared), digits: digits)
+        json.decimal("refunds", orders.refunds(period.days), digits: digits)
+        json.bool("many_refunds", orders.hasManyRefunds)
+        json.bool("awaits_refunds", orders.awaitsRefunds(period.days))
+        guard orders.awaitsRefunds(period.days) else { return }
+        var values: [DayRange: Double] = [:]
+        for (key, days) in [("by_day", period.days), ("by_day_before", compared)] {
+            guard let sum = orders.sales(days) else { continue }
+            values[days] = Double(sum)
+            json.array(key) { for day in days { json.decimal(nil, orders.sales(day...day) ?? 0, digits: digits) } }
+        }
+        let periods = PeriodPair(period.days, earlier: compared)
+        guard periods.differsInLength, let (now, before) = periods.likeForLike(values, isSum: true) else { return }
+        json.object("like_for_like") {
+            json.decimal("value", Int128(now.rounded()), digits: digits)
+            json.decimal("previous", Int128(before.rounded()), digits: digits)
+        }
     }
 
     private func withholds(_ day: Int64, on ladder: Int) throws(DatabaseFailure) -> Bool {

@@ -4,6 +4,8 @@
 package struct PeriodPair: Sendable, Hashable {
     package let days: DayRange
     package let earlier: DayRange
+    /// Whether to compare the orders' whole amounts, including those of returned orders.
+    package var isBeforeRefunds = false
 
     package init(_ days: DayRange, earlier: DayRange) { (self.days, self.earlier) = (days, earlier) }
 

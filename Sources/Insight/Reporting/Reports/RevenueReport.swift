@@ -30,6 +30,8 @@ package struct RevenueReport {
         days.write(to: json)
         json.bool("complete", period.isComplete && days == period.days)
         json.decimal("revenue", daily.revenue(days), digits: digits)
+        json.decimal("sales", orders.sales(days), digits: digits)
+        json.decimal("refunds", orders.refunds(days), digits: digits)
         json.number("orders", buyers == nil ? nil : orders.totals(days).map { Int64($0.orders) })
         json.number("buyers", buyers?.all)
         json.decimal("new_revenue", buyers == nil ? nil : orders.newRevenue(days), digits: digits)
