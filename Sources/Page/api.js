@@ -223,12 +223,18 @@ export function notLost(q) {
   return ladder?.rungs.filter(r => r.lost).map(r => `!(${ladder.name} == "${r.name}")`) ?? [];
 }
 
+/** @type {(ladder: string, rung: string) => string} The rule that selects those whom a tier's size counts. */
+export function membersOf(ladder, rung) {
+  const countsBuyers = names.ladders.find(l => l.name === ladder)?.rungs_of_buyers?.includes(rung);
+  return `${ladder} == ${literal(rung)}${countsBuyers ? ' && orders_total > 0' : ''}`;
+}
+
 // Only names that the configuration has, and numbers, become part of a rule. One that somebody wrote himself is joined to them
 // as it is; `shift` is where it begins.
 export function filter(q) {
   const parts = [scope(q)].filter(Boolean);
   for (const { name, rungs } of names.ladders)
-    if (rungs.some(r => r.name === q[`in.${name}`])) parts.push(`${name} == "${q[`in.${name}`]}"`);
+    if (rungs.some(r => r.name === q[`in.${name}`])) parts.push(membersOf(name, q[`in.${name}`]));
   if (names.warnings.some(w => w.name === q.warning)) parts.push(`warned("${q.warning}")`, ...notLost(q));
   if (/^\d{1,5}$/.test(q.silent)) parts.push(`recency >= ${q.silent}`);
   if (/^\d{1,12}(\.\d{1,2})?$/.test(q.spent)) parts.push(`spend(${days()}d) >= ${q.spent}`);

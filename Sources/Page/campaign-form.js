@@ -1,5 +1,5 @@
 // The one form that makes or changes a playbook or a one-off campaign. It is a view, with its preview beside it.
-import { names, segments, session, ask, href, isDemo, learn, literal, loadSegments, scope } from './api.js';
+import { names, segments, session, ask, href, isDemo, learn, loadSegments, membersOf, scope } from './api.js';
 import { h, t, small, bestName, day, icon, ladderName, ordered, ownName, playbookName, rungName, topTier, whose } from './ui.js';
 import { triggered } from './audience.js';
 import { draftOf, isOnce, localTime, nextVariant, templateValues, triggerKey } from './campaign-draft.js';
@@ -123,7 +123,7 @@ function timingFields({ values }) {
 /** @type {(form: Form) => Array} The value is a rule. */
 function audienceField({ id, corrects, values, first }) {
   const ladder = names.ladders[0]?.name,
-    tiers = ordered(ladder).map(rung => [`${ladder} == ${literal(rung)}`, rungName(ladder, rung)]),
+    tiers = ordered(ladder).map(rung => [membersOf(ladder, rung), rungName(ladder, rung)]),
     saved = segments.filter(({ problem }) => !problem).map(({ where, name }) => [where, name]),
     isOwn = first.audience && ![...tiers, ...saved].some(([rule]) => rule === first.audience);
   const options = [

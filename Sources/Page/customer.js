@@ -121,6 +121,7 @@ function fall(c, ladder) {
 
 // The first sentence: where he stands, and until when.
 function title(c, ladder) {
+  if (c.orders_total === 0 && c.returned?.orders) return t('customer.returned');
   // A profile creates a customer who may never have visited.
   if (c.orders_total === 0 && !c.orders_kept.length && names.attributes?.length) return t('customer.no.order');
   if (c.orders_total === 0)
@@ -180,6 +181,7 @@ function facts(c) {
   const n = days(),
     key = `${n}d`,
     hasRisk = c.scores?.horizon && c.orders_total > 0,
+    hasRhythm = c.orders_total > (c.returned?.orders ? 0 : 1),
     // A total is named only if it says more than the figure above it.
     orders = c.orders_total !== c.orders[key] && t('total.orders', { n: c.orders_total }),
     spend = +c.spend_total !== +c.spend[key] && t('total.spend', { x: money(c.spend_total) });
@@ -189,7 +191,7 @@ function facts(c) {
     h(
       'dl',
       {},
-      fact(t('last.order'), ago(c.recency, c.as_of), c.orders_total > 1 && rhythm(c)),
+      fact(t(c.returned?.recency < (c.recency ?? Infinity) ? 'last.order.kept' : 'last.order'), ago(c.recency, c.as_of), hasRhythm && rhythm(c)),
       hasRisk ? fact(t('risk'), riskText(c.scores.churn_risk), t('risk.fact', { n: c.scores.horizon })) : null,
       fact(t('orders.in', { n }), num(c.orders[key]), orders),
       fact(t('spend.in', { n }), money(c.spend[key]), spend),

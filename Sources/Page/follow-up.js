@@ -12,6 +12,7 @@ import { addressAdvice } from './refusals.js';
 import { rhythm, riskText, statedGap } from './risk.js';
 
 const ROWS_PER_PAGE = 20,
+  RECENT_RETURN_DAYS = 90,
   // Today's list is one page, however many call-backs are due.
   MAX_ROWS = 1000,
   OPEN = ['regular', 'one-time', 'rising'],
@@ -22,8 +23,19 @@ const isOneTime = row => row.purchase_days === 1;
 export const isOpen = row => Boolean(row.urgency);
 const warningOf = reason => names.warnings.find(w => w.name === reason);
 
-// A sentence made of what is known of the customer, not of the rule's text.
+// A return says more about a customer than their silence does.
 export function reason(row, now) {
+  const { returned, recency: n } = row,
+    when = returned?.orders && ago(returned.recency, now),
+    isLatest = returned?.recency < n;
+  if (isLatest && !['near-top', 'falling'].includes(row.reason) && !row.put_off?.returns_on)
+    return t('reason.returned', { fact: rhythm(row), when, n });
+  const plain = plainReason(row, now);
+  return isLatest || returned?.recency < RECENT_RETURN_DAYS ? t('reason.also.returned', { fact: plain, when }) : plain;
+}
+
+// A sentence made of what is known of the customer, not of the rule's text.
+function plainReason(row, now) {
   const [ladder] = names.ladders,
     n = row.recency;
   if (row.reason === 'near-top')

@@ -15,6 +15,7 @@ export function nonBuyersNote(x) {
     { class: 'small non-buyers' },
     t('non.buyers'),
     n ? h('a', { class: 'text', href: behind(x.prospects) }, t('n.prospects', { n })) : null,
+    x.prospects.returned_everything ? t('aside', { x: t('prospects.returned', { n: x.prospects.returned_everything }) }) : null,
     n && x.visitors ? t('comma') : null,
     x.visitors ? t('n.visitors', { n: x.visitors }) : null,
     t('full.stop'),

@@ -10,7 +10,8 @@ export const riskText = x =>
 
 // Says how often a customer orders. One or two gaps are too few to call anything usual, and so is a burst of orders.
 export function rhythm(row) {
-  const { usual_gap_days: gap, purchase_days: days, orders_total: orders } = row;
+  const { usual_gap_days: gap, purchase_days: days, orders_total: orders, returned } = row;
+  if (returned?.orders && days <= 3) return t('rhythm.returned', { all: orders + returned.orders, n: returned.orders });
   if (!gap) return orders === 1 ? t('rhythm.once') : t('rhythm.one.day', { n: orders });
   if (days <= 2) return t('rhythm.two.days', { n: gap });
   if (days === 3) return t('rhythm.three.days');

@@ -25,8 +25,10 @@ extension Cockpit {
     func names() throws(Problem) -> HTTPResponse {
         let (version, _, rules) = try AllShards(shards).activeRules()
         return json { json in
-            json.objects("ladders", version.ladders) { ladder in
+            json.bool("awaits_model", rules.needsFit && rules.fit?.model == nil)
+            json.objects("ladders", version.ladders.enumerated()) { index, ladder in
                 json.string("name", ladder.name)
+                json.strings("rungs_of_buyers", rules.rungsOfBuyers(on: index))
                 ladder.writeSettings(to: json)
                 // Without a readable history, the page colours the rungs by their rank.
                 let colours = try? history?.colours(of: ladder)

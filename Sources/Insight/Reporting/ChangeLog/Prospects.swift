@@ -10,6 +10,11 @@ extension Ruleset {
         inputs(of: ladders[ladder]).readsOnlyClicks ? .everyone : .buyers
     }
 
+    /// Returns the rungs whose sizes leave out prospects, although the rules may put some there.
+    package func rungsOfBuyers(on ladder: Int) -> [String] {
+        basis(of: ladder) == .buyers ? ladders[ladder].source.rungs.filter { !$0.isForProspects }.map(\.name) : []
+    }
+
     /// Returns the name of a ladder's days that were counted on the other basis, as those of 0.3.0 were.
     package func archive(of ladder: Int) -> String { basis(of: ladder).other.archived(ladders[ladder].source.name) }
 }

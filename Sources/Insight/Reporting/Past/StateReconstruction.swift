@@ -20,7 +20,7 @@ struct StateReconstruction {
     let days: ClosedRange<Int64>
     /// The time at which the recorded changes take over, in ms.
     private let end: Int64
-    private var keepsWarnings = true
+    private var isRestatement = false
 
     /// The number of customers replayed at a time, across all shards.
     private static let chunkSize = 20_000
@@ -59,7 +59,7 @@ struct StateReconstruction {
         (self.shards, self.store, self.version, self.today) = (shards, store, version, today)
         days = (today - Int64(Limits.orderRetentionDays))...today
         end = (now ?? version.zone.start(of: today)) + 1
-        keepsWarnings = false
+        isRestatement = true
     }
 
     /// Replaces the reconstructed past in the store. `describe` may add details to the stored `Reconstruction`.
@@ -121,7 +121,7 @@ struct StateReconstruction {
     /// data, returns the last day whose results are therefore only an estimate.
     private func estimates(_ gaps: RebuiltEvents.Gaps) -> [Reconstruction.Estimate: Int64] {
         let rules = version.ruleset(with: version.fit)
-        let warnings = keepsWarnings ? rules.warnings : []
+        let warnings = isRestatement ? [] : rules.warnings
         let inputs = rules.ladders.map(rules.inputs) + warnings.map(rules.inputs)
         let lookback = inputs.map(\.lookbackDays).max() ?? 0
         var estimates: [Reconstruction.Estimate: Int64] = [:]
@@ -167,10 +167,12 @@ struct StateReconstruction {
         let running = version.ruleset(with: version.fit)
         replayed.warnings = running.warnings.filter { warning in
             let inputs = running.inputs(of: warning)
-            return keepsWarnings && !inputs.readsPortraits && !(sample.hasClicks && inputs.readsClicks)
+            return !isRestatement && !inputs.readsPortraits && !(sample.hasClicks && inputs.readsClicks)
         }.map(\.source)
         for index in replayed.ladders.indices {
             (replayed.ladders[index].grace, replayed.ladders[index].margin) = (0, LadderSource.noMargin)
+            // A customer whom a returned order holds on a rung does not meet its rule.
+            if isRestatement { replayed.ladders[index].hold = 0 }
         }
         return replayed.ruleset(with: version.fit)
     }
