@@ -215,9 +215,11 @@ export const lostLadder = () => names.ladders.find(l => l.rungs.some(r => r.lost
 
 /**
  * A warning stays open after a customer is lost. Its filter leaves those customers out, unless a lost rung is chosen too.
+ * Without a model, a monthly buyer is lost by the time that they are overdue, so the filter would select nobody.
  * @type {(q: Object<string, string>) => string[]} The conditions that do so.
  */
 export function notLost(q) {
+  if (names.awaits_model) return [];
   if (names.ladders.some(l => l.rungs.some(r => r.lost && r.name === q[`in.${l.name}`]))) return [];
   const ladder = lostLadder();
   return ladder?.rungs.filter(r => r.lost).map(r => `!(${ladder.name} == "${r.name}")`) ?? [];

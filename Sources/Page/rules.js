@@ -332,7 +332,7 @@ export default {
     };
     const entry = (rule, head) => {
       const one = isEditing && rule.expression !== null && editor(rule, change, apply),
-        lost = rule.lost_customers ?? 0,
+        lost = names.awaits_model ? 0 : (rule.lost_customers ?? 0),
         count = h('a', { href: behind(rule) }, t('n.customers', { n: rule.customers - lost })),
         kept = !isEditing && keptCount(rule.kept) > 0 && h('small', {}, t('kept.count', { n: keptCount(rule.kept) }));
       if (one) editors.push(one);

@@ -125,10 +125,13 @@ extension MonthlyReportPage {
                 "\(subject(ladder, rung))不稳定：客户离开 \(left) 次，其中 \(back) 次在 \(limit) 天内又回来了。可以设置宽限期或缓冲幅度。")
         case .weakWarning(let name, let precision, let baseline):
             let name = words.warning(name)
+            let verdict =
+                precision > baseline
+                ? words.pick("hardly better than chance", "只比随机挑选略准") : words.pick("no better than chance", "不比随机挑选更准")
             let (precision, baseline) = (words.percent(precision), words.percent(baseline))
             return words.pick(
-                "The warning “\(name)” was no better than chance: it was right in \(precision) of cases, compared with \(baseline) for a similar customer picked at random. Tighten its rule, unless it is meant as a reminder.",
-                "预警“\(name)”不比随机挑选更准：准确率为 \(precision)，在同类客户中随机挑选为 \(baseline)。如果它不只是用作提醒，建议收紧规则。")
+                "The warning “\(name)” was \(verdict): it was right in \(precision) of cases, compared with \(baseline) for a similar customer picked at random. Tighten its rule, unless it is meant as a reminder.",
+                "预警“\(name)”\(verdict)：准确率为 \(precision)，在同类客户中随机挑选为 \(baseline)。如果它不只是用作提醒，建议收紧规则。")
         case .missedLeavers(let recall):
             return words.pick(
                 "The warnings come too late or not at all: they were early for only \(words.percent(recall)) of the yearly spend of the regular customers who stopped ordering. Loosen their rules.",

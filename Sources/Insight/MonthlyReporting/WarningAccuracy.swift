@@ -13,8 +13,16 @@ package struct WarningAccuracy {
         var precision: Double?
         var baseline: Double?
         var earlyRecall: Double?
-        var isWeak: Bool
+        /// Whether it was raised often enough for a verdict.
+        var isJudged: Bool
         var isEstimate: Bool
+
+        /// Whether it beats chance by less than a tenth, either of the baseline or of what is left above it. A precision
+        /// of 56 % is weak against 54 %, but one of 97 % is not weak against 95 %.
+        var isWeak: Bool {
+            guard isJudged, let precision, let baseline else { return false }
+            return precision <= baseline + min(baseline, 1 - baseline) / 10
+        }
     }
 
     /// The days on which the warnings were raised.
@@ -49,7 +57,7 @@ extension WarningAccuracy {
                 name: row.text("name"), raised: Int(row.text("raised")) ?? 0, right: Int(row.text("right")) ?? 0,
                 precision: row.measure("precision"), baseline: row.measure("baseline"),
                 earlyRecall: row.measure("early_recall"),
-                isWeak: row.text("better_than_baseline") == "false",
+                isJudged: !row.text("better_than_baseline").isEmpty,
                 isEstimate: row.member("estimated")?.element(0) != nil)
         }
         self.init(
