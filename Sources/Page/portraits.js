@@ -102,7 +102,7 @@ const isCompared = ({ by_sales: values, isWithheld }) =>
 
 /** @type {(dimension: Object, response: Object, links: Links) => ?HTMLElement} */
 function dimensionCard(dimension, { days, isDated, sales_period: { from, to } }, links) {
-  if (isDated && !dimension.by_sales.length) return null;
+  if (!dimension.by_sales.length) return null;
   const [measure, format, head, note] = countsOrders(dimension)
       ? ['orders', num, t('orders.kept'), 'sales.orders']
       : ['revenue', money, t('money'), 'sales.revenue'],
@@ -127,9 +127,7 @@ function dimensionCard(dimension, { days, isDated, sales_period: { from, to } },
   };
   return card(
     { title, note: t(note, { days: during(isDated ? `${from}..${to}` : `${days}d`) }), kind: 'dimension' },
-    dimension.by_sales.length
-      ? folded(dimension.by_sales, 8, draw)
-      : h('p', { class: 'quiet-text' }, t('portraits.no.values')),
+    folded(dimension.by_sales, 8, draw),
   );
 }
 
@@ -151,7 +149,7 @@ function heatCell(cell, heat, [title, ...lines], links, text, style) {
 
 /** @type {(response: Object, links: Links) => ?HTMLElement} The heat map of a dimension's values by tier. */
 function byRungCard({ by_rung: report, dimensions, days }, links) {
-  if (!report) return null;
+  if (!report || dimensions.every(({ distinct }) => distinct === 0)) return null;
   const { dimension, ladder, rungs, rows } = report,
     title = t('portraits.by.rung', { what: fieldName(dimension), ladder: ladderName(ladder) }),
     filled = ordered(ladder)
@@ -170,7 +168,7 @@ function byRungCard({ by_rung: report, dimensions, days }, links) {
     },
   });
   const columns = [{ head: fieldName(dimension), cell: row => h('bdi', {}, row.value) }, ...filled.map(column)],
-    byDimension = dimensions.map(({ name }) => [fieldName(name), links.view({ dimension: name }), name === dimension]),
+    byDimension = dimensions.filter(({ distinct }) => distinct !== 0).map(({ name }) => [fieldName(name), links.view({ dimension: name }), name === dimension]),
     byLadder = names.ladders.map(({ name }) => [ladderName(name), links.view({ ladder: name }), name === ladder]);
   return card(
     { title, note: t('portraits.by.rung.note', { n: days }), kind: 'by-rung' },
@@ -253,7 +251,7 @@ function disclosure(response) {
     untimed = !response.isDated && sum(cells, 'untimed_orders');
   return about(
     t('revenue.no.guests'),
-    comparison && dimensions.map(one => !isCompared(one) && t('sales.incomplete', { what: fieldName(one.name) })),
+    comparison && dimensions.map(one => one.by_sales.length > 0 && !isCompared(one) && t('sales.incomplete', { what: fieldName(one.name) })),
     untimed && t('portraits.untimed', { n: untimed }),
     t('portraits.keys'),
     missingParts(response),

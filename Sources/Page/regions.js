@@ -142,7 +142,7 @@ function ranking(regions, attribute, measure, available) {
  * @returns {?HTMLElement}
  */
 export function regionsCard({ regions: report, attributes, days, sales_period: period, comparison, isDated }, links, wanted) {
-  if (!report) return null;
+  if (!report?.rows.length) return null;
   const { attribute, rows, unknown, all, distinct } = report,
     { map, groups } = grouped(attribute, rows),
     isMissing = { risk: all.risk === null, repeat_rate: isDated },
@@ -161,7 +161,7 @@ export function regionsCard({ regions: report, attributes, days, sales_period: p
           : links.customers(parts[0]),
     }))
     .sort((a, b) => (b[measure] ?? -1) - (a[measure] ?? -1));
-  const texts = attributes.filter(({ type }) => type === 'text'),
+  const texts = attributes.filter(({ type, values }) => type === 'text' && values.length > 0),
     byAttribute = texts.map(({ name }) => [fieldName(name), links.view({ region: name }), name === attribute]),
     byMeasure = available.map(key => [MEASURES[key].name(), links.view({ measure: key }), key === measure]),
     total = { ...all, revenue: all.sales.revenue },

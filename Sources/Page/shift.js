@@ -26,6 +26,7 @@ const isShown = change => change?.movers.length > 0;
 /** @type {(growth: number, isPerDay: boolean) => string} */
 const growthText = (growth, isPerDay) =>
   isPerDay ? t('shift.per.day', { x: signed(growth, pct) }) : signed(growth, pct);
+const tablesOf = change => [...change.movers, ...(change.partial_movers ?? [])];
 const moverRows = movers => movers.flatMap(each => [...each.gained, ...each.lost]);
 
 function moverLink(row, movers) {
@@ -50,7 +51,8 @@ export function onSalesIfDue(overview) {
 /** @type {(overview: {change: ?Change, sales?: Object}) => ?Array} Returns the parts of the sentence, if there is one. */
 export function shiftSentence({ change, sales }) {
   if (!change?.headline.length) return null;
-  const { headline, movers, subject, now, before } = change,
+  const { headline, subject, now, before } = change,
+    movers = tablesOf(change),
     size = Math.abs(exactChange(now.revenue, before.revenue)),
     share = pct(size / before.revenue),
     what = t(`shift.subject.${subject.replace(/^(daily|revenue)/, sales?.awaits_refunds ? 'sales' : 'revenue')}`),
@@ -170,10 +172,12 @@ export function revenueCard(overview) {
 export function moversCard(overview, q) {
   const { change } = overview;
   if (!isShown(change)) return null;
-  const chosen = change.movers.find(each => each.field === q.by) ?? change.movers[0],
-    options = change.movers.map(each => [moverField(each), href('overview', { ...q, by: each.field }), each === chosen]),
-    line = each =>
-      row(moverName(each, change.movers), `${money(each.before)} → ${money(each.now)}`, exactChange(each.now, each.before)),
+  const tables = tablesOf(change),
+    chosen = tables.find(each => each.field === q.by) ?? tables[0],
+    options = tables.map(each => [moverField(each), href('overview', { ...q, by: each.field }), each === chosen]),
+    amounts = (name, { now, before }) => row(name, `${money(before)} → ${money(now)}`, exactChange(now, before)),
+    line = each => amounts(moverName(each, tables), each),
+    mixed = chosen.mixed && h('ul', { class: 'mixed' }, amounts(t('shift.mixed'), chosen.mixed)),
     shown = q.movers === 'all' ? Infinity : MOVERS_SHOWN,
     list = rows => (rows.length ? h('ul', {}, rows.slice(0, shown).map(line)) : '–'),
     side = key => h('div', {}, h('h3', {}, t(`shift.${key}`)), list(chosen[key])),
@@ -183,7 +187,7 @@ export function moversCard(overview, q) {
       h('a', { class: 'text', href: href('overview', { ...q, movers: 'all' }) }, t('shift.more')),
     options.length > 1 && choices(title, options),
   ];
-  return card({ title, note: basisNote(overview), kind: 'shift movers', more }, side('gained'), side('lost'));
+  return card({ title, note: basisNote(overview), kind: 'shift movers', more }, side('gained'), side('lost'), mixed);
 }
 
 /** @type {(change: ?Change) => Array} Returns the sentences for the view's disclosure. */

@@ -59,7 +59,12 @@ struct ChangeSection {
         }
         let headings = [words.pick("Previous month", "上月"), words.pick("This month", "本月"), words.pageText("change")]
         let movers = change.tables.filter { !$0.rows.isEmpty }.map { table in
-            Markup.table([title(of: table.field)] + headings, table.rows.map(row))
+            let mixed = table.mixed.map { now, before -> [Markup?] in
+                [words.pageText("shift.mixed"), words.amount(Double(before)), words.amount(Double(now))].map(
+                    Markup.text)
+                    + [signed(now - before)]
+            }
+            return Markup.table([title(of: table.field)] + headings, table.rows.map(row) + [mixed].compactMap(\.self))
         }
         let lengths = [
             "a": words.count(change.periods.days.length), "b": words.count(change.periods.earlier.length),

@@ -43,13 +43,18 @@ package struct OrderBreakdown: Mergeable {
         fileprivate(set) var values = TextTable(emptyRow: OrderChange())
         /// The orders that have a value, each counted once.
         fileprivate(set) var known = OrderChange()
-        /// False if an order has several values. rfmd does not know how its amount divides among them.
-        fileprivate(set) var hasAmounts = true
+        /// The orders that have several values. rfmd does not know how their amounts divide among them.
+        fileprivate(set) var mixed = OrderChange()
+        /// The part of `values` that comes from those orders.
+        fileprivate(set) var shared = TextTable(emptyRow: OrderChange())
+
+        var hasAmounts: Bool { mixed.customers == 0 }
 
         mutating func add(_ other: Split) {
             values.add(other.values)
             known.add(other.known)
-            hasAmounts = hasAmounts && other.hasAmounts
+            mixed.add(other.mixed)
+            shared.add(other.shared)
         }
     }
 
@@ -98,7 +103,7 @@ package struct OrderBreakdown: Mergeable {
     /// False if orders of these periods may have been rolled up, which deletes their dimensions.
     private(set) var hasAllDimensions = true
     /// One customer's values of one dimension. It is a property so that its memory is reused.
-    private var occurrences: [(code: UInt32, net: Int64, isRecent: Bool)] = []
+    private var occurrences: [(code: UInt32, net: Int64, isRecent: Bool, isShared: Bool)] = []
 
     /// The periods must not overlap. `region` is the field index of a text attribute.
     init(_ periods: PeriodPair, region: Int?, _ schema: PortraitSchema) {
@@ -188,22 +193,26 @@ package struct OrderBreakdown: Mergeable {
     }
 
     private mutating func count(_ dimension: Int, of orders: [Portrait.Order], _ portrait: Portrait) {
-        var known = Purchases()
+        var (known, mixed) = (Purchases(), Purchases())
         occurrences.removeAll(keepingCapacity: true)
         for order in orders {
             let (values, isRecent) = (portrait.values(of: order, dimension: dimension), days.contains(order.day))
             if !values.isEmpty { known.add(net: order.net, isRecent: isRecent) }
-            if values.count > 1 { dimensions[dimension].hasAmounts = false }
-            for value in values { occurrences.append((value.code, order.net, isRecent)) }
+            if values.count > 1 { mixed.add(net: order.net, isRecent: isRecent) }
+            for value in values { occurrences.append((value.code, order.net, isRecent, values.count > 1)) }
         }
         dimensions[dimension].known.add(customer: known)
+        dimensions[dimension].mixed.add(customer: mixed)
         occurrences.sort { $0.code < $1.code }
-        var purchases = Purchases()
-        for (index, (code, net, isRecent)) in occurrences.enumerated() {
+        var (purchases, shared) = (Purchases(), Purchases())
+        for (index, (code, net, isRecent, isShared)) in occurrences.enumerated() {
             purchases.add(net: net, isRecent: isRecent)
+            if isShared { shared.add(net: net, isRecent: isRecent) }
             if index + 1 < occurrences.count && occurrences[index + 1].code == code { continue }
             dimensions[dimension].values.update(code: code, portrait) { $0.add(customer: purchases) }
-            purchases = Purchases()
+            // Every value gets a row, so that both tables list them in the same order.
+            dimensions[dimension].shared.update(code: code, portrait) { $0.add(customer: shared) }
+            (purchases, shared) = (Purchases(), Purchases())
         }
     }
 

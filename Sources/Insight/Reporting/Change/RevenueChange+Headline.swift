@@ -34,14 +34,16 @@ extension RevenueChange {
         guard isLarge, !isWithheld, !isPremature else { return [] }
         let first = Clause(phrase: total.difference < 0 ? "fell" : "rose")
         if isOffsetByGuests { return [first, Clause(phrase: "but.guests")] }
-        // The API's clauses have only regions and values, so a customer is marked in their table instead.
-        guard let cause = leadingCause, !cause.isCustomer else { return [first] }
+        // The API's clauses have only whole regions and values, so any other cause is marked in its table instead.
+        guard let cause = leadingCause, !cause.isCustomer,
+            !tables.contains(where: { $0.field == cause.field && $0.mixed != nil })
+        else { return [first] }
         return [first, Clause(phrase: "especially", causes: [cause])]
     }
 
     /// The one cause that the sentence names. A customer comes before their region.
     package var leadingCause: Cause? {
-        guard isLarge, !isPremature, !isOffsetByGuests else { return nil }
+        guard isLarge, !isPremature, !isOffsetByGuests, periods.days.length >= Self.minDaysForCause else { return nil }
         let found = tables.compactMap { explanation(in: $0) }
         return found.first(where: \.isCustomer) ?? found.max { abs($0.difference) < abs($1.difference) }
     }
@@ -54,7 +56,9 @@ extension RevenueChange {
         let (own, othersBefore) = (abs(cause.difference), total.before.revenue - cause.before)
         // It must bring half of the change even after the largest opposite one, since revenue may only have moved.
         let opposite: Int128 = against.first?.difference ?? 0
-        let offset = max(abs(opposite), -sign * table.unassigned)
+        // The orders with several values may belong to it too, so their change must not be able to overturn it.
+        let mixed: Int128 = table.mixed.map { max(0, -sign * ($0.now - $0.before), -sign * cause.sharedChange) } ?? 0
+        let offset = max(abs(opposite), -sign * table.unassigned) + mixed
         guard othersBefore > 0, 2 * (own - offset) >= size else { return nil }
         // The rest must have changed by at most half the percentage. Otherwise a large region only followed the shop.
         return Double(size - own) / Double(othersBefore) <= abs(plainGrowth) / 2 ? cause : nil

@@ -25,6 +25,8 @@ package struct RevenueChange: Sendable {
         var isSwitch = false
         /// Those other values, with their change among all customers.
         var counterparts: [Cause] = []
+        /// The change among the orders that have this value beside others, which `now` and `before` then leave out.
+        var sharedChange: Int128 = 0
 
         package var value: String { String(decoding: text, as: UTF8.self) }
         var fell: Bool { impact < 0 }
@@ -41,6 +43,8 @@ package struct RevenueChange: Sendable {
         let lost: [Cause]
         /// The change among the orders that have no value in the field.
         var unassigned: Int128 = 0
+        /// The orders with several values, if there are any. The other rows then have only the orders with one.
+        package var mixed: (now: Int128, before: Int128)?
 
         package var rows: [Cause] { gained + lost }
     }
@@ -54,6 +58,8 @@ package struct RevenueChange: Sendable {
     /// The smallest impact of a cause, as a share of the earlier period's revenue.
     private static let minImpact = 0.01
     private static let maxCauses = 4
+    /// In a shorter period, an order that comes a day later than usual would pass for a cause.
+    static let minDaysForCause: Int64 = 7
 
     /// The number of causes that are checked for a switch.
     private static let maxCandidates = 8
@@ -96,7 +102,7 @@ package struct RevenueChange: Sendable {
         _ aggregates: CustomerAggregates, _ periods: PeriodPair, scan: ([OrderBreakdown]) -> [OrderBreakdown]?
     ) {
         let schema = aggregates.rules.schema
-        let empty = OrderBreakdown(periods, region: schema.regionField, schema)
+        let empty = OrderBreakdown(periods, region: aggregates.regionField, schema)
         guard let breakdown = scan([empty])?.first, breakdown.all.before.revenue > 0 else { return nil }
         let total = breakdown.all
         let steady = aggregates.days.steadyShares(breakdown.days, earlier: breakdown.earlier)
@@ -113,10 +119,12 @@ package struct RevenueChange: Sendable {
                 GroupTest.chance(of: $0.score(against: steady) * Double(total.difference.signum())) < Self.level / 4
             }
         var fields: [Field] = []
-        if let field = schema.regionField { fields.append((schema.attributes[field].name, breakdown.regions)) }
+        if let field = aggregates.regionField { fields.append((schema.attributes[field].name, breakdown.regions)) }
         if breakdown.hasAllDimensions { fields += zip(schema.dimensions, breakdown.dimensions).map { ($0, $1) } }
         fields.removeAll { $0.split.values.entries.count < 2 }
-        candidates = Array(findCauses(fields, aggregates, steady).prefix(Self.maxCandidates))
+        if periods.days.length >= Self.minDaysForCause {
+            candidates = Array(findCauses(fields, aggregates, steady).prefix(Self.maxCandidates))
+        }
         // A second scan counts what else the customers of each value ordered. A customer has only one region.
         let foci = candidates.enumerated().compactMap { index, cause -> (index: Int, customers: OrderBreakdown)? in
             guard let dimension = schema.dimensions.firstIndex(of: cause.field) else { return nil }
@@ -148,7 +156,7 @@ package struct RevenueChange: Sendable {
         if !isWithheld { tables = rank(breakdown, fields, aggregates) }
     }
 
-    /// Returns the tables of the customers, and of each field whose amounts are known in both periods.
+    /// Returns the tables of the customers, and of each field that is known in both periods.
     private func rank(_ breakdown: OrderBreakdown, _ fields: [Field], _ aggregates: CustomerAggregates) -> [Table] {
         func customer(_ row: Movers.Row) -> Cause {
             Cause(
@@ -158,19 +166,28 @@ package struct RevenueChange: Sendable {
         let customers = breakdown.customers
         let known: [Cause] = candidates + candidates.filter(\.isSwitch).flatMap(\.counterparts)
         var tables = [Table(field: "", gained: customers.gained.map(customer), lost: customers.lost.map(customer))]
-        for (name, split) in fields where split.hasAmounts {
+        for (name, split) in fields {
             if aggregates.rules.schema.dimensions.contains(name) && !breakdown.isComparable(split) { continue }
             var movers = Movers()
-            for (text, group) in split.values.entries {
-                movers.add(text, now: group.now.revenue, before: group.before.revenue)
+            for (index, (text, group)) in split.values.entries.enumerated() {
+                let shared = split.hasAmounts ? OrderChange() : split.shared.entries[index].row
+                movers.add(
+                    text, now: group.now.revenue - shared.now.revenue,
+                    before: group.before.revenue - shared.before.revenue)
             }
             func value(_ row: Movers.Row) -> Cause {
                 let plain = cause(row.text, of: name, split, aggregates)
-                return known.first(where: plain.isSame) ?? plain
+                let whole = known.first(where: plain.isSame) ?? plain
+                if split.hasAmounts { return whole }
+                return Cause(
+                    field: name, text: row.text, measure: .revenue, now: row.now, before: row.before,
+                    impact: Double(row.difference), link: whole.link, growth: periods.growth(row.now, from: row.before),
+                    isSwitch: whole.isSwitch, sharedChange: split.shared[row.text].difference)
             }
             let table = Table(
                 field: name, gained: movers.gained.map(value), lost: movers.lost.map(value),
-                unassigned: total.difference - split.known.difference)
+                unassigned: total.difference - split.known.difference,
+                mixed: split.hasAmounts ? nil : (split.mixed.now.revenue, split.mixed.before.revenue))
             if !table.rows.isEmpty { tables.append(table) }
         }
         return tables
@@ -220,7 +237,7 @@ package struct RevenueChange: Sendable {
             json.objects(key, causes) { cause in
                 json.decimal("now", cause.now, digits: cause.measure == .revenue ? digits : 0)
                 json.decimal("before", cause.before, digits: cause.measure == .revenue ? digits : 0)
-                json.bool("leading", leading?.isSame(as: cause) == true)
+                json.bool("leading", leading?.isSame(as: cause) == true && leading?.measure == cause.measure)
                 if cause.isCustomer {
                     json.string("customer_id", cause.value)
                     json.string("display_name", names[cause.text])
@@ -264,11 +281,18 @@ package struct RevenueChange: Sendable {
         json.decimal("from_order_size", fromOrderSize, digits: digits)
         write("causes", causes)
         write("counterparts", counterparts)
-        json.objects("movers", tables) { table in
+        func write(_ table: Table) {
             json.string("field", table.field.isEmpty ? nil : table.field)
             write("gained", table.gained)
             write("lost", table.lost)
+            guard let mixed = table.mixed else { return }
+            json.object("mixed") {
+                json.decimal("now", mixed.now, digits: digits)
+                json.decimal("before", mixed.before, digits: digits)
+            }
         }
+        json.objects("movers", tables.filter { $0.mixed == nil }) { write($0) }
+        json.objects("partial_movers", tables.filter { $0.mixed != nil }) { write($0) }
     }
 }
 

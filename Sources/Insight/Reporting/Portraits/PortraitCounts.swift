@@ -10,7 +10,7 @@ struct PortraitCounts: Mergeable {
         private(set) var orders = 0
         private(set) var customers = 0
         /// The number of customers on each rung (segment). Only the report's heat map needs it. The heat map plots the
-        /// rungs against one dimension of the orders, such as the category, so only that dimension's cells use it.
+        /// rungs against one dimension of the orders, such as the category, so only the cells that may be in it use it.
         private(set) var byRung: [Int]
         private var lastCustomer = -1
 
@@ -90,8 +90,14 @@ struct PortraitCounts: Mergeable {
         tags = layout.tags.map { _ in 0 }
         rungs = Array(repeating: 0, count: rungCount)
         dimensions = schema.dimensions.indices.map {
-            TextTable(emptyRow: Cell(rungs: $0 == layout.dimension ? rungCount : 0))
+            TextTable(emptyRow: Cell(rungs: layout.dimension ?? $0 == $0 ? rungCount : 0))
         }
+    }
+
+    /// The heat map's dimension. Unless the request has chosen one, it is the category or the first that has any value.
+    var plottedDimension: Int? {
+        let preferred = [layout.schema.dimensions.firstIndex(of: "category")].compactMap(\.self) + dimensions.indices
+        return layout.dimension ?? preferred.first { !dimensions[$0].entries.isEmpty } ?? preferred.first
     }
 
     /// Counts one customer. `risk` is their churn risk in millionths.
@@ -113,7 +119,7 @@ struct PortraitCounts: Mergeable {
             hours[hour].count(orderOf: customer)
             if order.isUntimed(in: reader.query.rules) { untimedOrders[hour] += 1 }
             for dimension in dimensions.indices {
-                let rung = dimension == layout.dimension ? rung : nil
+                let rung = layout.dimension ?? dimension == dimension ? rung : nil
                 for value in portrait.values(of: order, dimension: dimension) {
                     dimensions[dimension].update(code: value.code, portrait) { $0.count(orderOf: customer, rung: rung) }
                 }

@@ -15,12 +15,12 @@ package struct PortraitLayout: Sendable, Equatable {
     /// The index of the ladder (segmentation) on one axis of the report's heat map.
     let ladder: Int?
     let ladderSource: LadderSource?
-    /// The index of the dimension on the heat map's other axis.
+    /// The index of the dimension on the heat map's other axis, if the request has chosen one.
     let dimension: Int?
     /// The field index of the attribute that defines the regions to compare.
     let region: Int?
 
-    init(_ parameters: [String: String], _ rules: Ruleset) throws(Problem) {
+    init(_ parameters: [String: String], _ rules: Ruleset, shop: CustomerAggregates) throws(Problem) {
         let schema = rules.schema
         (self.schema, tags, currencyExponent) = (schema, rules.tags.map(\.source.name), rules.currencyExponent)
         let daysText = parameters["days"].flatMap { $0.isEmpty ? nil : $0 } ?? "365"
@@ -38,18 +38,17 @@ package struct PortraitLayout: Sendable, Equatable {
         ladder =
             try chosenIndex("ladder", among: rules.ladders.map(\.source.name), "ladder") ?? rules.ladders.indices.first
         ladderSource = ladder.map { rules.ladders[$0].source }
-        dimension =
-            try chosenIndex("dimension", among: schema.dimensions, "dimension")
-            ?? schema.dimensions.firstIndex(of: "category") ?? schema.dimensions.indices.first
+        dimension = try chosenIndex("dimension", among: schema.dimensions, "dimension")
         let texts = schema.fields(of: .text)
         let region = try chosenIndex("region", among: texts.map { schema.attributes[$0].name }, "text attribute")
-        self.region = region.map { texts[$0] } ?? schema.regionField ?? texts.first
+        let usual = shop.rules.schema == schema ? shop.regionField : schema.regionFields.first
+        self.region = region.map { texts[$0] } ?? usual ?? texts.first
     }
 }
 
 extension PortraitSchema {
-    /// The field index of the text attribute named `region`, `country` or `city`, in that order of preference.
-    package var regionField: Int? {
-        ["region", "country", "city"].compactMap { attributes.firstIndex(of: Attribute($0, .text)) }.first
+    /// The field indexes of the text attributes named `region`, `country` and `city`, in that order of preference.
+    var regionFields: [Int] {
+        ["region", "country", "city"].compactMap { attributes.firstIndex(of: Attribute($0, .text)) }
     }
 }

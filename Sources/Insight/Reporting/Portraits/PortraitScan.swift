@@ -50,7 +50,7 @@ package struct PortraitScan {
     }
 
     private func scan(_ shard: ShardView) throws(Problem) -> Part {
-        let layout = try PortraitLayout(parameters, shard.engine.rules)
+        let layout = try PortraitLayout(parameters, shard.engine.rules, shop: shop)
         var criteria = criteria
         // Adding this window to the query lets the reader detect customers whose orders in the window are incomplete.
         criteria.source.values = ["orders(\(layout.days)d)"]

@@ -144,7 +144,7 @@ package struct PortraitsReport {
     }
 
     private func writeHeatMap(to json: JSONWriter) {
-        guard let dimension = layout.dimension, let ladder = layout.ladderSource else {
+        guard let dimension = counts.plottedDimension, let ladder = layout.ladderSource else {
             return json.string("by_rung", nil)
         }
         let isCounted = counts.omitsProspects ? " && \(RuleExpression.hasOrder)" : ""

@@ -108,7 +108,7 @@ extension CustomerAggregates {
         }
         let bases = ladders.indices.map(rules.basis)
         let firstPositions = ladders.indices.map { position(of: 0, on: $0) }
-        let regionField = selector == nil ? rules.schema.regionField : nil
+        let regionFields = selector == nil ? rules.schema.regionFields : []
         let recentDays = DayRange(length: GroupTest.days, until: today - 1)
         let earlierDays = DayRange(length: RegionOrders.earlierDays, until: recentDays.lowerBound - 1)
         let olderDays = DayRange(length: RegionOrders.olderDays, until: earlierDays.lowerBound - 1)
@@ -145,10 +145,11 @@ extension CustomerAggregates {
                 }
             }
             let recentOrders = orders.count(in: recentDays)
-            if let regionField, !orders.isEmpty {
+            if !regionFields.isEmpty, !orders.isEmpty {
                 let (portrait, earlier) = (reader.portrait(of: ordinal), orders.count(in: earlierDays))
-                if let code = portrait.attribute(regionField) {
-                    regions.update(code: UInt32(code), portrait) {
+                for (index, field) in regionFields.enumerated() {
+                    guard let code = portrait.attribute(field) else { continue }
+                    regionTables[index].update(code: UInt32(code), portrait) {
                         $0.addCustomer(recent: recentOrders, earlier: earlier, older: orders.count(in: olderDays))
                     }
                 }

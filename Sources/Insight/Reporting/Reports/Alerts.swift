@@ -223,7 +223,7 @@ package struct Alerts {
         let schema = aggregates.rules.schema
         readings.append(
             RegionOrders.reading(
-                aggregates.regions.entries, attribute: schema.regionField.map { schema.attributes[$0].name } ?? "",
+                aggregates.regions, attribute: aggregates.regionField.map { schema.attributes[$0].name } ?? "",
                 since: aggregates.today - GroupTest.days, opening: aggregates.days.opening))
     }
 

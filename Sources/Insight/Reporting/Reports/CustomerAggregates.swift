@@ -61,8 +61,10 @@ package struct CustomerAggregates: Sendable {
     var grid: ValueGrid
     /// The clicks and recent orders of each rung of the first ladder.
     var engagement: [RungEngagement]
-    /// The order counts for each region. The table is empty if there is no region attribute.
-    var regions = TextTable(emptyRow: RegionOrders())
+    /// The order counts for each value of each of the schema's `regionFields`. A filtered scan counts none.
+    var regionTables: [TextTable<RegionOrders>]
+    /// For a filtered scan, the `regionField` of the whole shop.
+    var shopRegionField: Int?
     /// The filter that selected the customers, or nil if all customers were counted.
     package var filter: ReportFilter?
     /// For each shard, the last batch included in the aggregates.
@@ -84,6 +86,7 @@ package struct CustomerAggregates: Sendable {
     init(_ rules: Ruleset, currency: String, today: Int64, hasOrderArchive: Bool) {
         (self.rules, self.currency, self.today) = (rules, currency, today)
         ladders = rules.ladders.map { ladder in ladder.source.rungs.map { _ in Rung() } }
+        regionTables = rules.schema.regionFields.map { _ in TextTable(emptyRow: RegionOrders()) }
         warnings = rules.warnings.map { _ in 0 }
         warningsOfLost = rules.warnings.map { _ in 0 }
         days = OrderDays(
@@ -114,13 +117,22 @@ package struct CustomerAggregates: Sendable {
         days.add(other.days)
         grid.add(other.grid)
         engagement.add(other.engagement)
-        regions.add(other.regions)
+        regionTables.add(other.regionTables)
         filter?.caveats.incompleteCustomers += other.filter?.caveats.incompleteCustomers ?? 0
         batches.merge(other.batches) { $1 }
         latestOrderByDay.merge(other.latestOrderByDay, uniquingKeysWith: max)
         lag = max(lag, other.lag)
         emitFrom = max(emitFrom, other.emitFrom)
     }
+
+    /// The first of the region attributes that any buyer has. A declared but empty `region` must not hide the cities.
+    private var preferredRegion: (field: Int, table: TextTable<RegionOrders>)? {
+        let all = Array(zip(rules.schema.regionFields, regionTables))
+        return all.first { !$0.1.entries.isEmpty } ?? all.first
+    }
+
+    var regionField: Int? { shopRegionField ?? preferredRegion?.field }
+    var regions: [TextTable<RegionOrders>.Entry] { preferredRegion?.table.entries ?? [] }
 
     /// The last day that has ended. It is today only when the data comes from files, and they were not exported partway
     /// through their last day.

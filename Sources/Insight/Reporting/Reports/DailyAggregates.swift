@@ -54,6 +54,9 @@ package struct DailyAggregates {
         (daily.firstDay, daily.selection) = (firstDay, past)
         daily.isSimulated = isSimulated
         daily.aggregates.days.hasManyRefunds = aggregates.days.hasManyRefunds
+        if selection.rules.schema == aggregates.rules.schema {
+            daily.aggregates.shopRegionField = aggregates.regionField
+        }
         daily.firstRungCountDay = try selection.ladders.indices.first.flatMap(daily.firstCountedDay)
         if firstRevenueDay < daily.firstRevenueDay { daily.omittedOrders = [.oldOrders] }
         return daily
