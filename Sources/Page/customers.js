@@ -1,6 +1,6 @@
 // Which customers are it? Found by what they did, or by a rule.
 import { names, ask, href, filter, may, days, unscoped, Refusal, chosenSegment } from './api.js';
-import { h, t, table, pages, named, rung, ladderName, num, money, ago, heading, warningTag, signed } from './ui.js';
+import { h, t, table, pages, named, rung, ladderName, num, money, ago, heading, warningTag, signed, pct } from './ui.js';
 import { exportActions } from './export.js';
 import { campaignActions } from './one-off.js';
 import { noModel } from './fit.js';
@@ -13,6 +13,8 @@ import { newSegmentButton, segmentActions, segmentDescription } from './segments
 const usual = () => `-spend(${days()}d)`;
 // The order by change ends when its filter is removed.
 const sortOf = q => (q.sort && (q.split || !q.sort.endsWith('split_change')) ? q.sort : usual());
+
+const isByRisk = sort => sort.endsWith('revenue_at_risk');
 
 const backTo = q => h('p', {}, h('a', { class: 'text', href: href('customers', { ...q, rule: null }) }, t('customer.back')));
 
@@ -30,7 +32,7 @@ function changeColumns(split) {
 }
 
 // The sort order names a column's expression, with "-" for falling.
-function columns({ rows, fit, as_of: now }, sort, split) {
+function columns({ rows, fit, sum, as_of: now }, sort, split) {
   const [ladder] = names.ladders,
     n = days(),
     spend = r => r.spend[`${n}d`],
@@ -41,11 +43,15 @@ function columns({ rows, fit, as_of: now }, sort, split) {
     number(t('spend.in', { n }), usual(), r => h('b', {}, money(spend(r))), 'm-b'),
     hasTotal && number(t('feature.spend_total'), '-spend_total', r => money(r.spend_total), 'hide-s hide-m'),
   ];
+  const riskColumns = [
+    number(t('kpi.revenue_at_risk'), '-revenue_at_risk', r => h('b', {}, money(r.revenue_at_risk)), 'm-b'),
+    number(t('ring.share'), null, r => (sum > 0 ? pct(r.revenue_at_risk / sum, 1) : '–')),
+  ];
   return [
     { head: t('customer'), class: 'm-a', sort: 'customer_id', cell: r => named(r, warningTag(r.warnings)) },
     ladder && { head: ladderName(ladder.name), class: split ? 'hide-s' : 'm-c', cell: r => rung(ladder.name, r[ladder.name]) },
     number(t('last.order'), 'recency', r => ago(r.recency, now), split ? 'hide-s' : 'm-d'),
-    ...(split ? changeColumns(split) : spendColumns),
+    ...(split ? changeColumns(split) : isByRisk(sort) ? riskColumns : spendColumns),
     !fit.no_model &&
       number(t('risk.in', { n: fit.horizon }), '-churn_risk', r => (r.recency === null ? '–' : riskText(r.scores.churn_risk))),
   ].filter(Boolean);
@@ -54,11 +60,12 @@ function columns({ rows, fit, as_of: now }, sort, split) {
 function header({ total, sum }, q) {
   const selection = { where: filter(q).where, q: q.q, ...moved(q), sort: sortOf(q) },
     segment = chosenSegment(q),
+    sumKey = isByRisk(sortOf(q)) ? 'customers.at.risk' : 'customers.sum',
     portrait = href('portraits', { ...q, sort: null, page: null });
   return heading(
     t('n.customers', { n: total }),
     // A row of the waterfall is about its two periods, so a sum over other days would seem to contradict it.
-    [sum !== null && total > 1 && !q.split && t('customers.sum', { n: days(), x: money(sum) }), segmentDescription(segment)],
+    [sum !== null && total > 1 && !q.split && t(sumKey, { n: days(), x: money(sum) }), segmentDescription(segment)],
     total > 0 && [
       campaignActions(selection),
       may('export') && exportActions('customers.csv', selection, total),
@@ -80,7 +87,7 @@ export default {
         q: q.q,
         ...moved(q),
         sort,
-        sum: `spend(${days()}d)`,
+        sum: isByRisk(sort) ? null : `spend(${days()}d)`,
         page: q.page,
         limit: 20,
       });

@@ -34,7 +34,7 @@ import { doubtNotice, knownOrdersNotice, uploadLink } from './source.js';
 
 // The KPIs that sum only the list of /v1/follow-up, which the page does not show.
 const FOR_PROGRAMS = ['value_at_risk', 'expected_loss'],
-  AT_RISK = { rule: 'spend(365d) > 0', sort: '-churn_risk * spend(365d)' };
+  AT_RISK = { rule: 'spend(365d) > 0', sort: '-revenue_at_risk' };
 
 const worth = (x, unit) =>
   x === null ? '–' : unit === 'money' ? shortMoney(x) : unit === 'share' ? pct(x, 1) : num(x);
@@ -58,6 +58,8 @@ function change({ value, previous, unit, better }) {
 // A share of only a few of the customers does not stand for the shop.
 const hasValue = k => k.value !== null && !k.small_base;
 const hasComparison = k => hasValue(k) && (k.previous !== null || Boolean(k.like_for_like));
+/** @type {(size: number, now: number, then: number) => number} Today's size, less the change in a restated count. */
+const earlierSize = (size, now, then) => Math.max(0, size - (now - then));
 const figureNote = words => h('span', { class: 'figure-note' }, words);
 const kpiName = k => t(`kpi.${k.id}`, { tier: bestName() });
 
@@ -94,14 +96,17 @@ function figures(x, q) {
   const best = bestName(),
     was = q.compare === 'year' && fitsYear(x.period) ? 'was.year' : 'was';
   const needsAdjusting = k => !k.at && dayCount(x.period) !== dayCount(x.comparison);
-  const restated = k => k.at && k.like_for_like,
-    earlier = k => t(was, { x: worth((restated(k) || k).previous, k.unit) }),
+  // A restated count differs from today's size, so only its change is applied to that size.
+  const shifted = k =>
+    k.at && k.like_for_like
+      ? { ...k, previous: earlierSize(k.value, k.like_for_like.value, k.like_for_like.previous), like_for_like: null }
+      : k;
+  const earlier = k => t(was, { x: worth(k.previous, k.unit) }),
     isByRule = k => k.id === 'best' && !x.period.current && x.ladders[0].restated;
   // The arrow stands beside the figures that it compares.
   const comparison = k => {
     const arrow = !x.filter?.selects_on_behaviour && change({ ...k, ...k.like_for_like }),
-      basis = restated(k) && h('span', { class: 'basis' }, t('meeting.count', { n: restated(k).value })),
-      note = (sign, words) => h('span', { class: 'figure-note' }, basis, sign, h('span', {}, words));
+      note = (sign, words) => h('span', { class: 'figure-note' }, sign, h('span', {}, words));
     if (!needsAdjusting(k)) return note(arrow, earlier(k));
     return [note(null, earlier(k)), k.like_for_like && note(arrow, lengthsNote(k, dayCount(x.period), dayCount(x.comparison)))];
   };
@@ -109,7 +114,7 @@ function figures(x, q) {
     const { sales } = x,
       // Returned orders do not count, so the repeat rate falls with late returns too.
       isPremature = sales?.awaits_refunds && ['revenue', 'repeat_rate'].includes(k.id);
-    if (!isPremature) return hasComparison(k) && comparison(k);
+    if (!isPremature) return hasComparison(k) && comparison(shifted(k));
     const ofSales = { ...k, like_for_like: null, ...sales };
     return k.id === 'revenue' && hasComparison(ofSales) && [figureNote(t('shift.subject.sales') + t('colon')), comparison(ofSales)];
   };
@@ -156,23 +161,20 @@ function headline(x) {
 }
 
 // The size of each rung at the end of the period, or else the latest one. `day` says which.
-// `trendEnd` has today's counts from a restated trend, which may stand beside a period that is not restated.
-function sizes(ladder, x, trendEnd) {
+function sizes(ladder, x) {
   const rungs = ways(ladder),
     isKnown = rungs.every(r => r.customers_at_end !== null),
     isLatest = x.period.current || !isKnown,
     isCompared = isKnown && rungs.every(r => r.customers_before !== null),
-    meeting = r => (ladder.restated && x.period.current ? r.customers_at_end : trendEnd?.[r.rung]) ?? r.customers;
+    count = r => (isLatest ? r.customers : r.customers_at_end);
   return {
     day: isLatest ? day(x.as_of) : dated(x.period.to),
     isCompared,
     isByRule: ladder.restated && !isLatest,
-    hasBoth: isLatest && rungs.some(r => meeting(r) !== r.customers),
     rows: rungs.map(r => ({
       rung: r.rung,
-      count: isLatest ? r.customers : r.customers_at_end,
-      meeting: meeting(r),
-      change: r.customers_at_end - r.customers_before,
+      count: count(r),
+      change: count(r) - earlierSize(count(r), r.customers_at_end, r.customers_before),
       link: isLatest ? behind(r) : null,
     })),
   };
@@ -237,33 +239,39 @@ function alerts(x, q) {
 
 const ways = ladder => ordered(ladder.name).flatMap(name => ladder.rungs.filter(r => r.rung === name));
 
-function tierShares(ladder, x, trendEnd, isTrendShort) {
-  const end = sizes(ladder, x, trendEnd),
+function tierShares(ladder, x, isTrendShort) {
+  const end = sizes(ladder, x),
     people = sum(end.rows, 'count'),
     title = t('ring');
   if (!people) return null;
-  const meeting = end.hasBoth && { head: t('meeting'), num: true, class: 'other-count', cell: r => num(r.meeting) },
-    difference = end.isCompared && { head: t('change'), num: true, cell: r => (r.change ? signed(r.change, num) : '=') };
+  const difference = end.isCompared && { head: t('change'), num: true, cell: r => (r.change ? signed(r.change, num) : '=') };
   const columns = [
     { head: ladderName(ladder.name), cell: r => covered(r.link, rung(ladder.name, r.rung)) },
     { head: t('ring.share'), num: true, cell: r => h('b', {}, pct(r.count / people)) },
-    { head: t(end.isByRule ? 'meeting' : end.hasBoth ? 'members' : 'people'), num: true, cell: r => num(r.count) },
-    // The change follows the count that it belongs to.
-    ...(ladder.restated ? [meeting, difference] : [difference, meeting]),
+    { head: t(end.isByRule ? 'meeting' : 'people'), num: true, cell: r => num(r.count) },
+    difference,
   ];
   return card(
     { title, note: sizesNote(x, end) + (sum(ladder.rungs, 'prospects') ? t('ring.buyers') : ''), kind: 'tier-shares' },
     ring(ladder.name, end.rows),
     plainTable(title, columns, end.rows),
-    (end.hasBoth || end.isByRule) && footnote(t('restated')),
+    ladder.restated && (end.isByRule || end.isCompared) && footnote(t(end.isByRule ? 'restated' : 'restated.change')),
     isTrendShort && footnote(t('trend.short')),
   );
 }
 
-// Returns the trend's card, its parts of the disclosure, and its last counts if they are restated.
-function trendParts({ ladder, points, versions, reconstruction, restated }) {
+/** @type {(points: Object[], rungs: Object[]) => Object[]} Shifts a restated trend so that it ends at today's sizes. */
+function endingAtSizes(points, rungs) {
+  const end = points.at(-1).customers,
+    size = (r, then) => (then === null ? null : earlierSize(r.customers, end[r.rung], then));
+  return points.map(p => ({ ...p, customers: Object.fromEntries(rungs.map(r => [r.rung, size(r, p.customers[r.rung])])) }));
+}
+
+// Returns the trend's card and its parts of the disclosure.
+function trendParts({ ladder, points: counted, versions, reconstruction, restated }, main) {
   const rungs = ordered(ladder),
-    known = points.filter(p => !p.filling && rungs.some(name => p.customers[name]));
+    points = restated && main?.name === ladder ? endingAtSizes(counted, main.rungs) : counted,
+    known = points.filter((p, i) => !p.filling && rungs.some(name => counted[i].customers[name]));
   if (known.length < 2) return {};
   const title = t('trend', { day: dated(known[0].day, true) }),
     origins = known.map(originOf),
@@ -277,7 +285,6 @@ function trendParts({ ladder, points, versions, reconstruction, restated }) {
     ];
   return {
     chart: card({ title, note, kind: 'trend' }, trend({ ladder, points: drawn, versions: restated ? [] : versions })),
-    trendEnd: restated ? points.at(-1).customers : null,
     notes: [
       originDetails(reconstruction, origins),
       former && t('trend.former.basis', { day: dated(former.day) }),
@@ -350,7 +357,7 @@ export default {
   render(x, { q }) {
     const [first, second] = headline(x),
       [main] = x.ladders,
-      { chart, notes, trendEnd } = x.trend ? trendParts(x.trend) : {},
+      { chart, notes } = x.trend ? trendParts(x.trend, main) : {},
       replay = replayNotice(x.reconstruction) ?? replayNotice(x.trend?.reconstruction),
       isTrendShort = x.trend && !chart && !replay,
       isCompared = x.kpis.some(hasComparison) || x.ladders.some(ladder => sizes(ladder, x).isCompared),
@@ -370,7 +377,7 @@ export default {
       moversCard(x, q),
       x.alerts.length ? alerts(x, q) : null,
       calls && queue(x),
-      h('div', { class: 'columns half' }, main && tierShares(main, x, trendEnd, isTrendShort), chart),
+      h('div', { class: 'columns half' }, main && tierShares(main, x, isTrendShort), chart),
       about(nonBuyersNote(x), shiftNotes(x.change), meanings(x), notes),
     );
   },

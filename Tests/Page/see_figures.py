@@ -199,10 +199,11 @@ def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
         alter(visit, "overview", restate)
         alter(visit, "tiers", restate_moves)
         visit.open("overview", ".tier-shares")
-        expect_text(visit, ".tier-shares", "In tier", "Meeting the rule", "may keep a tier")
-        expect("631 492 +39" in plain(visit.text(".tier-shares tbody")), "the change is not beside its count")
+        expect_text(visit, ".tier-shares", "The change is that of the customers meeting the rule")
+        expect("492" not in visit.text(".tier-shares") + visit.text(".figures"), "the tier has a second size")
+        expect("631 +39" in plain(visit.text(".tier-shares tbody")), "the change is not beside its count")
         visit.picture("overview-restated")
-        expect_text(visit, ".figure:nth-child(2)", "631", "492 meeting the rule:", "8.6%", "was 453")
+        expect_text(visit, ".figure:nth-child(2)", "631", "6.6%", "was 592")
         visit.page.set_viewport_size({"width": 390, "height": 800})
         visit.page.reload()
         visit.page.wait_for_selector(".tier-shares")
@@ -216,18 +217,20 @@ def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
         expect_text(visit, ".restated", "may keep a tier")
 
 
-def own_the_table_has_the_end_of_a_restated_trend(place: Place) -> None:
+def own_a_restated_trend_ends_at_the_size_in_the_table(place: Place) -> None:
     """A recorded change stays with the members. A trend that is too short is left out, and so are its counts."""
     recorded = {"customers": 299, "customers_at_end": 299, "customers_before": 290}
     with Visit(place) as visit:
         alter(visit, "overview", lambda x: x["ladders"][0]["rungs"][0].update(recorded))
         alter(visit, "trend", lambda x: (x.update(restated=True), x["points"][-1]["customers"].update(high_value=249)))
         expect_text(visit.open("overview", ".trend .plot"), ".trend", "meeting the rule")
-        expect("299 +9 249" in plain(visit.text(".tier-shares tbody")), "the table lacks the trend's count")
+        expect("299 +9" in plain(visit.text(".tier-shares tbody")), "the table lacks the recorded change")
+        visit.page.click(".about summary")
+        expect(count(visit.page.locator(".about tbody td").first.inner_text()) == 299, "the trend has another size")
         alter(visit, "trend", lambda x: x.update(restated=True, points=[p | {"filling": True} for p in x["points"]]))
         visit.page.reload()
         visit.page.wait_for_selector(".tier-shares")
-        expect(not visit.page.locator(".trend, .other-count").count(), "days that cannot be compared are shown")
+        expect(not visit.page.locator(".trend").count(), "days that cannot be compared are shown")
 
 
 def own_tiles_allow_for_lengths_and_selections(place: Place) -> None:

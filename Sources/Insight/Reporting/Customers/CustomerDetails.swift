@@ -162,10 +162,7 @@ package struct CustomerDetails {
     }
 
     var metrics: CustomerMetrics {
-        let scores = scored.scores.features(ordinal)
-        var spend: Int64 = 0
-        reader.forEachOrder(of: ordinal) { day, net, _ in if scores.day - day < YearlySpend.days { spend += net } }
-        return CustomerMetrics(ordinal, reader, YearlySpend(spend, scores: scores))
+        CustomerMetrics(ordinal, reader, YearlySpend(of: ordinal, reader, scores: scored.scores.features(ordinal)))
     }
 
     var formerIDs: [String] { reader.formerIDs(of: ordinal).map { String(decoding: $0, as: UTF8.self) } }

@@ -56,10 +56,12 @@ package struct CustomerSearch {
         let (scores, keepsRows) = (ScoredReader(shard, display).scores, ranking.limit > 0)
         var (total, incompleteScores, sum) = (0, 0, Int128(0))
         let rows = try rows(of: shard)
+        let sumsRisk = criteria.sortsByRisk && query.sum == nil
         var top = ShardRanking(shard, rows, for: ranking)
         let incomplete = try selection.forEach(of: candidates, isDisconnected) { ordinal, features in
             total += 1
             if let value = query.sum?.measure(features, query.constants) { sum += Int128(value) }
+            if sumsRisk { sum += Int128(YearlySpend(of: ordinal, reader, scores: features).expectedLoss ?? 0) }
             guard keepsRows else { return }
             // The scores in a row use their own window.
             if scores.hasIncompleteWindow(ordinal) && !reader.hasIncompleteWindow(ordinal) { incompleteScores += 1 }
@@ -69,7 +71,8 @@ package struct CustomerSearch {
         return CustomerList(
             metadata: QueryMetadata(shardCount: 0),
             caveats: Caveats(display, readsModel: query.readsModel, incompleteCustomers: incomplete + incompleteScores),
-            total: total, sum: query.sum == nil ? nil : sum, sumDigits: query.sum?.digits(query.rules) ?? 0,
+            total: total, sum: query.sum == nil && !sumsRisk ? nil : sum,
+            sumDigits: query.sum?.digits(query.rules) ?? (sumsRisk ? query.rules.currencyExponent : 0),
             header: rows.header)
     }
 
@@ -82,7 +85,7 @@ package struct CustomerSearch {
         return ShardRows(header: writer.header(criteria.sortsByChange ? names : [])) { ordinal, out in
             guard selection.contains(ordinal) else { return }
             let muted = isInitialLoad ? selection.reader.mutedWarnings(of: ordinal) : []
-            if muted.isEmpty && names.isEmpty { return writer.append(ordinal, to: out) }
+            if muted.isEmpty && names.isEmpty && !criteria.sortsByRisk { return writer.append(ordinal, to: out) }
             let purchases = criteria.purchases(ordinal, selection.reader)
             let sums: [Int128?] = [purchases?.before.revenue, purchases?.now.revenue, purchases?.difference]
             let amounts: [Int64?] = sums.map { sum in sum.map { Int64(clamping: $0) } }
@@ -90,6 +93,9 @@ package struct CustomerSearch {
             func write(to json: JSONWriter) {
                 if !muted.isEmpty { json.strings("muted_warnings", muted) }
                 for (name, amount) in zip(names, amounts) { json.money(name, amount, exponent: exponent) }
+                guard criteria.sortsByRisk else { return }
+                let spend = YearlySpend(of: ordinal, selection.reader, scores: selection.reader.features(ordinal))
+                json.money("revenue_at_risk", spend.expectedLoss, exponent: exponent)
             }
             writer.append(ordinal, to: out, fields: write, cells: criteria.sortsByChange ? cells : [])
         }

@@ -17,6 +17,8 @@ package struct CustomerQuery: Sendable, Hashable {
     var sortsByID = true
     /// Whether to sort by the change in revenue between the two periods of `split`.
     var sortsByChange = false
+    /// Whether to sort by revenue at risk. Each row then has that amount, and it is the default sum.
+    var sortsByRisk = false
 
     /// Parses the parameters `where`, `q`, `sort` and `sum`.
     package init(_ parameters: [String: String]) {
@@ -29,7 +31,8 @@ package struct CustomerQuery: Sendable, Hashable {
             order.removeFirst()
         }
         if order == "customer_id" { return }
-        (source.order, sortsByID) = (order, false)
+        (sortsByID, sortsByRisk) = (false, order == "revenue_at_risk")
+        source.order = sortsByRisk ? "churn_risk * spend(\(YearlySpend.days)d)" : order
     }
 
     /// Parses all parameters, including `contactable` and those of `OrderFilter`.

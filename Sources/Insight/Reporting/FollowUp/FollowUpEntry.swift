@@ -1,5 +1,6 @@
 // Describes one customer's entry on the follow-up list: why they are listed, what is at stake, and its status.
 import Analysis
+import Engine
 import History
 import Model
 import Rules
@@ -85,6 +86,13 @@ struct YearlySpend {
         (self.amount, self.risk) = (amount, risk)
         riskWeighted = risk.map { Int64((Int128(amount) * Int128($0) + 500_000) / 1_000_000) }
         expectedLoss = RevenueAtRisk.expected(yearlySpend: amount, risk: risk, horizon: scores?.score(.horizon))
+    }
+
+    /// `scores` must be the customer's features.
+    init(of ordinal: Int, _ reader: CustomerReader, scores: Features) {
+        var spend: Int64 = 0
+        reader.forEachOrder(of: ordinal) { day, net, _ in if scores.day - day < YearlySpend.days { spend += net } }
+        self.init(spend, scores: scores)
     }
 
     /// The value by which the follow-up list is sorted.
