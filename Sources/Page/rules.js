@@ -1,5 +1,5 @@
 // What do the names mean, and who would move if we changed them?
-import { address, ask, behind, href, isFiles, keep, loadSegments, typed, Refusal } from './api.js';
+import { names, address, ask, behind, href, isFiles, keep, loadSegments, typed, Refusal } from './api.js';
 import {
   h,
   t,

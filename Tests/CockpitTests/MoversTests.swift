@@ -17,9 +17,12 @@ import Testing
         let amount: Int
         var category = "k"
         var products: [String] = []
+        /// What comes back, and how many days after the order. A refund that is due after yesterday has not arrived.
+        var refund: (amount: Int, delay: Int)?
 
         func value(of field: String?) -> String {
-            field == nil ? "c\(customer)" : field == "region" ? "r\(customer % 4)" : category
+            if field == "product" { return products.count == 1 ? products[0] : "" }
+            return field == nil ? "c\(customer)" : field == "region" ? "r\(customer % 4)" : category
         }
     }
 
@@ -54,18 +57,25 @@ import Testing
 
         /// Returns the row that the headline of a large change must name. A customer comes first.
         func cause(of total: Row) -> Row? {
-            let values = [cause(of: total, in: "region"), cause(of: total, in: "category")].compactMap(\.self)
+            let values = ["region", "product", "category"].compactMap { cause(of: total, in: $0) }
             return cause(of: total, in: nil) ?? values.max { abs($0.change) < abs($1.change) }
         }
 
         /// A cause brings half of the change after the largest opposite row, and the rest changes half as fast at most.
         private func cause(of total: Row, in field: String?) -> Row? {
             func share(_ row: Row) -> Double { Double(row.change) / Double(total.change) }
-            let all = rows(field)
+            let all = rows(field).filter { $0.name != "" }
             guard let top = all.first(where: { share($0) > 0 }), top.before < total.before else { return nil }
             let opposite: Int = all.first(where: { share($0) < 0 })?.change ?? 0
             let restBefore = Double(total.before - top.before) / Double(total.before)
-            let net = Double(top.change + opposite) / Double(total.change)
+            // The orders with several products count against it, be it all of them or those that have this one.
+            let baskets = field == "product" ? orders.filter { $0.products.count > 1 } : []
+            let mixed = [baskets, baskets.filter { $0.products.contains(top.name) }].map { some -> Int in
+                let books = Books(orders: some, days: days, earlier: earlier)
+                return (books.total(days) - books.total(earlier)) * total.change.signum()
+            }
+            let against: Int = min(0, mixed[0], mixed[1]) * total.change.signum()
+            let net = Double(top.change + opposite + against) / Double(total.change)
             let rest: Double = 1 - share(top)
             return net >= 0.5 && rest <= restBefore / 2 ? top : nil
         }
@@ -73,13 +83,25 @@ import Testing
 
     private func makeShop(_ orders: [Order], hasRegions: Bool = false) throws -> TestShop {
         let shop = try PortraitShop(fit: TestShop.fit)
+        var refunds: [Int: [(id: String, order: Order)]] = [:]
+        func sendRefunds(until daysAgo: Int) {
+            for day in refunds.keys.filter({ $0 >= daysAgo }).sorted(by: >) {
+                for (id, order) in refunds.removeValue(forKey: day) ?? [] {
+                    let amount = order.refund.flatMap { $0.amount == order.amount && day % 2 == 0 ? nil : Int64($0.amount) }
+                    shop.refund(id, of: order.customer, at: TestShop.now - Int64(day) * TestShop.day, amount: amount)
+                }
+            }
+        }
         for order in orders.sorted(by: { $0.daysAgo > $1.daysAgo }) {
+            sendRefunds(until: order.daysAgo)
             var values: [PortraitShop.Value] = order.products.map { .dimension("product", $0) }
             values.append(.dimension("category", order.category))
             if hasRegions { values.append(.text("region", order.value(of: "region"))) }
             let time = TestShop.now - Int64(order.daysAgo) * TestShop.day
             shop.send(.purchase, order.customer, at: time, amount: Int64(order.amount), values)
+            if let delay = order.refund?.delay { refunds[order.daysAgo - delay, default: []].append((shop.lastOrder, order)) }
         }
+        sendRefunds(until: 1)
         return shop.open()
     }
 
@@ -109,6 +131,17 @@ import Testing
         return orders
     }
 
+    /// Two orders in five come back within four weeks, in full or by half.
+    private func withLateReturns(_ orders: [Order], seed: UInt64) -> [Order] {
+        var random = SplitMix64(seed: seed)
+        return orders.map { order in
+            var order = order
+            let kind = random.next() % 5
+            if kind < 2 { order.refund = (kind == 0 ? order.amount : order.amount / 2, 14 + Int(random.next() % 15)) }
+            return order
+        }
+    }
+
     private func row(_ json: TestShop.JSON) -> Row {
         let name = json.string("customer_id") ?? json.string("value") ?? ""
         return Row(name: name, before: Int(json.number("before") ?? -1), now: Int(json.number("now") ?? -1))
@@ -128,8 +161,22 @@ import Testing
             let (gained, lost) = (rows.filter { $0.change > 0 }, rows.filter { $0.change < 0 })
             let found = [table.objects("gained").map(row), table.objects("lost").map(row)]
             #expect(found == [Array(gained.prefix(5)), Array(lost.prefix(5))])
-            return (table.objects("gained") + table.objects("lost")).filter { $0["leading"] as? Bool == true }.map(row)
-        }
+            return leading(in: table)
+        } + change.objects("partial_movers").flatMap(leading)
+    }
+
+    private func leading(in table: TestShop.JSON) -> [Row] {
+        (table.objects("gained") + table.objects("lost")).filter { $0["leading"] as? Bool == true }.map(row)
+    }
+
+    /// Checks the rows of the products, of which an order may have several.
+    private func checkProducts(_ change: TestShop.JSON, _ books: Books) throws {
+        let table = try #require(change.objects("partial_movers").first)
+        let rows = books.rows("product")
+        let (single, mixed) = (rows.filter { $0.name != "" }, rows.first { $0.name == "" })
+        #expect(table.objects("gained").map(row) == single.filter { $0.change > 0 })
+        #expect(table.objects("lost").map(row) == single.filter { $0.change < 0 })
+        #expect(row(table.object("mixed")) == mixed)
     }
 
     private func checkLists(_ change: TestShop.JSON, _ books: Books, _ shop: TestShop) throws {
@@ -150,7 +197,8 @@ import Testing
         }
     }
 
-    @Test func everyHeadlineAgreesWithTheBooks() throws {
+    /// The books have the orders before refunds. Every period has ended less than 60 days ago, except for November.
+    @Test(arguments: [false, true]) func everyHeadlineAgreesWithTheBooks(hasReturns: Bool) throws {
         let periods: [(String, ClosedRange<Int>, ClosedRange<Int>)] = [
             ("7d", 1...7, 8...14), ("30d", 1...30, 31...60), ("2026-01", 25...55, 56...86),
             ("2025-12", 56...86, 87...116), ("2025-11", 87...116, 117...147),
@@ -159,11 +207,11 @@ import Testing
         var initials = Set<String>()
         for seed in 1...seeds {
             let orders = lumpyOrders(seed: UInt64(seed))
-            let shop = try makeShop(orders, hasRegions: true)
-            for (period, days, earlier) in periods {
+            let shop = try makeShop(hasReturns ? withLateReturns(orders, seed: UInt64(seed)) : orders, hasRegions: true)
+            for (period, days, earlier) in periods.dropLast(hasReturns ? 1 : 0) {
                 let books = Books(orders: orders, days: days, earlier: earlier)
                 let total = Row(name: "", before: books.total(earlier), now: books.total(days))
-                let change = try shop.json("/v1/overview", ["period": period]).object("change")
+                let change = try shop.json("/v1/overview", ["period": period]).object(hasReturns ? "sales_change" : "change")
                 #expect(change.object("now").number("revenue") == Double(total.now))
                 #expect(change.object("before").number("revenue") == Double(total.before))
                 let ratio = Double(total.now) / Double(total.before)
@@ -173,6 +221,7 @@ import Testing
                 let named = checkTables(change, books)
                 #expect(named.count <= (way == nil ? 0 : 1))
                 let expected: Row? = way == nil ? nil : books.cause(of: total)
+                try checkProducts(change, books)
                 #expect(named.first == expected, "seed \(seed), \(period)")
                 // The report calls every change that it does not state usual, so none of those may be significant.
                 if way == nil { #expect(change["significant"] as? Bool == false) }
@@ -181,7 +230,7 @@ import Testing
                 try checkLists(change, books, shop)
                 guard let way, period.hasPrefix("20") else { continue }
                 let sentence = try opening(shop, month: period).replacing(",", with: "")
-                #expect(sentence.hasPrefix("<li>Revenue \(way) \(abs(total.change)).00 USD"))
+                #expect(sentence.hasPrefix("<li>\(hasReturns ? "Sales before refunds" : "Revenue") \(way) \(abs(total.change)).00 USD"))
                 #expect(sentence.contains(" from the ") == !named.isEmpty)
                 for cause in named {
                     let sign = cause.change < 0 ? "−" : "+"
@@ -192,6 +241,73 @@ import Testing
         }
         // The seeds must cover a customer, a region and no cause.
         #expect(initials.isSuperset(of: ["c", "r", ""]))
+    }
+
+    /// Each day has the same ten orders, of which the same share comes back after as many days.
+    @Test func noUnchangingShopWithLateReturnsGrows() throws {
+        for seed in 1...TestMode.choose(quick: 2, short: 10, long: 100) {
+            var random = SplitMix64(seed: UInt64(seed))
+            let day = (0..<10).map { number -> (amount: Int, refund: (amount: Int, delay: Int)?) in
+                let amount = 50 + Int(random.next() % 50)
+                return (amount, number <= 1 + seed % 6 ? (amount / (1 + number % 2), 1 + Int(random.next() % 45)) : nil)
+            }
+            let orders = (1...130).flatMap { daysAgo in
+                day.enumerated().map { Order(daysAgo: daysAgo, customer: daysAgo % 20 * 10 + $0, amount: $1.amount, refund: $1.refund) }
+            }
+            let shop = try makeShop(orders)
+            for period in ["7d", "30d", "month", "2026-01", "2025-12"] {
+                let overview = try shop.json("/v1/overview", ["period": period])
+                let clauses = ["change", "sales_change"].flatMap { overview.object($0).objects("headline") }
+                #expect(clauses.isEmpty && overview.object("sales_change").number("growth") == 0, "seed \(seed), \(period)")
+            }
+            let report = try shop.text("/v1/report", ["month": "2026-01"])
+            #expect(!report.contains(" rose ") && !report.contains("% more"), "seed \(seed)")
+            #expect(try shop.json("/v1/revenue").object("sales_change").number("growth") == 0)
+        }
+    }
+
+    @Test(arguments: [(0, true), (80, false)]) func aProductIsNamedUnlessBasketsMayOverturnIt(fewerBaskets: Int, isNamed: Bool) throws {
+        var orders: [Order] = []
+        func add(_ count: Int, daysAgo: Int, _ products: [String]) {
+            for _ in 0..<count { orders.append(Order(daysAgo: daysAgo, customer: orders.count, amount: 10, products: products)) }
+        }
+        for daysAgo in [100, 70, 40] {
+            add(100, daysAgo: daysAgo, ["Tea"])
+            add(daysAgo == 40 ? 200 : 100, daysAgo: daysAgo, ["Coffee"])
+            add(daysAgo == 40 ? 100 - fewerBaskets : 100, daysAgo: daysAgo, ["Coffee", "Filter"])
+            add(daysAgo == 40 ? fewerBaskets : 0, daysAgo: daysAgo, ["Tea", "Filter"])
+        }
+        let shop = try makeShop(orders)
+        #expect(try opening(shop).contains("with +1,000.00 USD from the product “Coffee”") == isNamed)
+        #expect(try shop.text("/v1/report").contains("Orders with several of them"))
+    }
+
+    /// The large customer orders early in each month, but has not done so yet in February.
+    @Test(arguments: [("2026-02-01..2026-02-02", false), ("2026-02-01..2026-02-07", true)])
+    func aFewDaysGetNoCause(period: String, isNamed: Bool) throws {
+        let usual = (1...60).map { Order(daysAgo: $0, customer: $0, amount: 100) }
+        let shop = try makeShop(usual + [Order(daysAgo: 25, customer: 99, amount: 3_000)])
+        let change = try shop.json("/v1/overview", ["period": period]).object("change")
+        #expect(change.objects("headline").first?.string("phrase") == "fell")
+        #expect(change.objects("movers").flatMap(leading).map(\.name) == (isNamed ? ["c99"] : []))
+    }
+
+    @Test func anEmptyFieldHidesNoOther() throws {
+        let schema = PortraitSchema(attributes: [.init("region", .text), .init("city", .text)], dimensions: ["category", "product"])
+        let source = try PortraitShop(schema: schema, fit: TestShop.fit)
+        for daysAgo: Int64 in [100, 70, 40] {
+            for customer in 0..<40 {
+                let (city, amount): (String, Int64) = customer < 20 ? ("Ames", daysAgo) : ("Pella", 70)
+                source.send(
+                    .purchase, customer, at: TestShop.now - daysAgo * TestShop.day, amount: amount,
+                    [.text("city", city), .dimension("product", "Gin")])
+            }
+        }
+        let shop = source.open()
+        #expect(try opening(shop).contains("with −600.00 USD from the city “Ames”"))
+        let portraits = try shop.json("/v1/portraits")
+        #expect(portraits.object("regions").string("attribute") == "city")
+        #expect(portraits.object("by_rung").string("dimension") == "product")
     }
 
     /// Coffee is in twice as many orders in January, but brings 18,000 less.
@@ -213,7 +329,7 @@ import Testing
             ? "(55.0%) on the month before"
             : "(55.6%) on the month before, with −18,000.00 USD from the product “Coffee”"
         #expect(try opening(shop) == "<li>Revenue fell 18,000.00 USD \(end).</li>")
-        #expect(try shop.text("/v1/report").contains("Coffee") == !hasFilters)
+        #expect(try shop.text("/v1/report").contains("Orders with several of them") == hasFilters)
     }
 
     @Test func oneLargeCustomerIsNamedUnlessAnotherTookTheirPlace() throws {

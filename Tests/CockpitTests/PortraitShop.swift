@@ -60,6 +60,16 @@ final class PortraitShop {
             portrait: buffer.array)
     }
 
+    /// The id of the order that was sent last.
+    var lastOrder: String { "e\(events)" }
+
+    /// Without an amount, the whole order is refunded.
+    func refund(_ order: String, of customer: Int, at time: Int64, amount: Int64? = nil) {
+        let engine = engines[customer % 2]
+        if engine.clock != time { advance(to: time) }
+        engine.send(.refund, "c\(customer)", id: "r\(order)", order: order, at: time, amount: amount.map { $0 * 100 })
+    }
+
     private func advance(to time: Int64) {
         for engine in engines { engine.skip(to: time) }
     }

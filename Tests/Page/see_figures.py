@@ -121,6 +121,39 @@ def own_overview_opens_with_the_change(place: Place) -> None:
         visit.quiet()
 
 
+def own_late_returns_are_no_growth(place: Place) -> None:
+    """Revenue has risen by 70 %, but sales have fallen. A product's row leaves out the orders with several."""
+    gin = {"field": "product", "value": "Gin", "now": 100, "before": 700, "leading": True, "moved": {}}
+    products = {"field": "product", "gained": [], "lost": [gin], "mixed": {"now": 90, "before": 80}}
+    change = {"subject": "revenue", "per_day": False, "split": [], "from_orders": -600, "from_order_size": 0}
+    change |= {"now": {"revenue": 5400}, "before": {"revenue": 6000}, "growth": -0.1, "headline": [{"phrase": "fell"}]}
+    change |= {"movers": [{"field": None, "gained": [], "lost": []}], "partial_movers": [products]}
+    flags = {"many_refunds": True, "awaits_refunds": True}
+
+    def overview(answer: dict) -> None:
+        answer["kpis"][0].update(value=5100, previous=3000, like_for_like=None)
+        answer.update(sales={"value": 5400, "previous": 6000, "refunds": 300, **flags}, sales_change=change)
+
+    def revenue(answer: dict) -> None:
+        answer.update(flags, sales_change={"growth": -0.1, "within_noise": False, "large_change": True})
+        for month in answer["months"]:
+            month.update(revenue=5100, sales=5400, refunds=300, growth=0.7)
+
+    with Visit(place, width=390) as visit:
+        alter(visit, "overview", overview)
+        alter(visit, "revenue", revenue)
+        visit.open("overview?by=product", ".movers").picture("overview-returns")
+        headline = "Sales before refunds fell 600 (10%), with −600 from the product “Gin”."
+        expect(plain(visit.text("h1")) == headline, f"it is headed {visit.text('h1')!r}")
+        expect_text(visit, ".lead", "the comparison uses sales before refunds")
+        tile = plain(visit.text(".figure >> nth=0"))
+        expect("5,400 in sales, less 300 in refunds" in tile and "10%" in tile and "70%" not in tile, tile)
+        expect("Orders with several of them 80 → 90 +10" in plain(visit.text(".movers")), "the mixed row is missing")
+        visit.fits()
+        expect_text(visit.open("revenue", ".months"), "main header", "Sales before refunds", "fell 10", "which leaves")
+        visit.quiet()
+
+
 def own_overview_reads_consistently(place: Place) -> None:
     """A change is exact and rounded once, a region has its usual name, and no day or call is out of reach."""
     region = {"field": "region", "now": 135.4, "before": 249.6, "moved": {}}

@@ -131,7 +131,7 @@ def test_renumbered_vouchers_count_once(shop: Shop) -> None:
 def test_a_customer_who_is_stored_with_a_no_break_space_keeps_that_id(shop: Shop) -> None:
     shop.start()
     event = {"type": "purchase", "event_id": "1", "order_id": "1", "customer_id": "Ann\u00a0Lee", "amount": "10.00"}
-    expect(shop.post(event | {"occurred_at": "2025-03-11T12:00:00Z"}), 202)
+    expect(shop.post(event | {"occurred_at": "2025-03-11T12:00:00Z"}), 200)
     await_totals(shop, {"Ann\u00a0Lee": (1, 1000)})
     run(shop, RECEIPTS + "2,Ann\u00a0Lee,2025-03-12,20.00\n3,Ann Lee,2025-03-13,30.00\n")
     await_totals(shop, {"Ann\u00a0Lee": (3, 6000)})

@@ -132,6 +132,12 @@ class Ledger:
 
         return {person.id: (spend(person, 31), spend(person, 1)) for person in self.buyers()}
 
+    def sales_and_refunds(self) -> tuple[int, int]:
+        """Covers the 30 days up to yesterday. A cancelled order is neither."""
+        orders = [order for person in self.people for order in person.orders if 1 <= order.days_ago <= 30]
+        sold = [order for order in orders if order.status in ("paid", "partially_refunded", "refunded")]
+        return sum(order.total for order in sold), sum(order.total - order.kept for order in sold)
+
     def figures(self, first: int = 30, last: int = 1) -> dict[str, float]:
         """Returns the cockpit's figures from `first` to `last` days ago."""
         baskets = [[order.kept for order in person.sales(last) if order.days_ago <= first] for person in self.people]

@@ -103,6 +103,10 @@ def revenue(site: Installation, ledger: Ledger) -> Iterator[str]:
     for name in ("revenue", "repeat_rate"):
         yield from figure(name, site, ledger)
         yield from figure(name, site, ledger, 26, 4)
+    sales = json.loads(site.cockpit("/v1/overview"))["sales"]
+    found = (round(sales["value"] * 100), round(sales["refunds"] * 100))
+    if found != ledger.sales_and_refunds():
+        yield f"the sales and the refunds are {found}, not {ledger.sales_and_refunds()}"
 
 
 def winners_and_losers(site: Installation, ledger: Ledger) -> Iterator[str]:
