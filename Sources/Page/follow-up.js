@@ -25,13 +25,15 @@ const warningOf = reason => names.warnings.find(w => w.name === reason);
 
 // A return says more about a customer than their silence does.
 export function reason(row, now) {
-  const { returned, recency: n } = row,
+  const { returned, partly_returned: partly, recency: n } = row,
     when = returned?.orders && ago(returned.recency, now),
     isLatest = returned?.recency < n;
   if (isLatest && !['near-top', 'falling'].includes(row.reason) && !row.put_off?.returns_on)
     return t('reason.returned', { fact: rhythm(row), when, n });
   const plain = plainReason(row, now);
-  return isLatest || returned?.recency < RECENT_RETURN_DAYS ? t('reason.also.returned', { fact: plain, when }) : plain;
+  if (isLatest || returned?.recency < RECENT_RETURN_DAYS) return t('reason.also.returned', { fact: plain, when });
+  if (partly?.recency < RECENT_RETURN_DAYS) return t('reason.partly.returned', { fact: plain, when: ago(partly.recency, now) });
+  return plain;
 }
 
 // A sentence made of what is known of the customer, not of the rule's text.

@@ -96,12 +96,9 @@ function figures(x, q) {
   const best = bestName(),
     was = q.compare === 'year' && fitsYear(x.period) ? 'was.year' : 'was';
   const needsAdjusting = k => !k.at && dayCount(x.period) !== dayCount(x.comparison);
-  // A restated count differs from today's size, so only its change is applied to that size.
-  const shifted = k =>
-    k.at && k.like_for_like
-      ? { ...k, previous: earlierSize(k.value, k.like_for_like.value, k.like_for_like.previous), like_for_like: null }
-      : k;
-  const earlier = k => t(was, { x: worth(k.previous, k.unit) }),
+  // A restated count differs from today's size, so only its change is shown.
+  const isRestated = k => k.at && k.like_for_like && k.like_for_like.value !== k.value,
+    earlier = k => (isRestated(k) ? t('was.restated') : t(was, { x: worth(((k.at && k.like_for_like) || k).previous, k.unit) })),
     isByRule = k => k.id === 'best' && !x.period.current && x.ladders[0].restated;
   // The arrow stands beside the figures that it compares.
   const comparison = k => {
@@ -114,7 +111,7 @@ function figures(x, q) {
     const { sales } = x,
       // Returned orders do not count, so the repeat rate falls with late returns too.
       isPremature = sales?.awaits_refunds && ['revenue', 'repeat_rate'].includes(k.id);
-    if (!isPremature) return hasComparison(k) && comparison(shifted(k));
+    if (!isPremature) return hasComparison(k) && comparison(k);
     const ofSales = { ...k, like_for_like: null, ...sales };
     return k.id === 'revenue' && hasComparison(ofSales) && [figureNote(t('shift.subject.sales') + t('colon')), comparison(ofSales)];
   };
@@ -268,15 +265,16 @@ function endingAtSizes(points, rungs) {
 }
 
 // Returns the trend's card and its parts of the disclosure.
-function trendParts({ ladder, points: counted, versions, reconstruction, restated }, main) {
+function trendParts({ ladder, points: counted, versions, reconstruction, restated }, main, isCurrent) {
   const rungs = ordered(ladder),
-    points = restated && main?.name === ladder ? endingAtSizes(counted, main.rungs) : counted,
+    isAnchored = restated && isCurrent && main?.name === ladder,
+    points = isAnchored ? endingAtSizes(counted, main.rungs) : counted,
     known = points.filter((p, i) => !p.filling && rungs.some(name => counted[i].customers[name]));
   if (known.length < 2) return {};
   const title = t('trend', { day: dated(known[0].day, true) }),
     origins = known.map(originOf),
     former = known.findLast(p => p.former_basis),
-    note = t(restated ? 'trend.restated' : 'trend.note'),
+    note = t(isAnchored ? 'trend.anchored' : restated ? 'trend.restated' : 'trend.note'),
     // A restated trend has one set of rules and one method, so only its estimates are marked.
     drawn = points.slice(points.indexOf(known[0])).map(p => (restated ? { ...p, reconstructed: false } : p)),
     columns = [
@@ -357,7 +355,7 @@ export default {
   render(x, { q }) {
     const [first, second] = headline(x),
       [main] = x.ladders,
-      { chart, notes } = x.trend ? trendParts(x.trend, main) : {},
+      { chart, notes } = x.trend ? trendParts(x.trend, main, x.period.current) : {},
       replay = replayNotice(x.reconstruction) ?? replayNotice(x.trend?.reconstruction),
       isTrendShort = x.trend && !chart && !replay,
       isCompared = x.kpis.some(hasComparison) || x.ladders.some(ladder => sizes(ladder, x).isCompared),

@@ -66,7 +66,6 @@ function headline(x) {
     spend > 0 && earnerOf(best) && (x.at_start || !x.reconstruction?.running)
       ? t(x.restated && x.at_start ? 'tiers.title.restated' : 'tiers.title', {
           tier,
-          n: earnerOf(best).customers,
           day: groupingDay(x),
           x: pct(spendOf(best) / spend),
           days: duringPeriod(x.period),
@@ -109,13 +108,6 @@ function rungs(x, days) {
     },
     { head: t('people'), num: true, cell: ofTier(r => num(r.customers)) },
     { head: t('of.people'), class: 'hide-s', num: true, cell: ofTier(r => share(x, r, r.customers / people)) },
-    spend > 0 &&
-      x.at_start && {
-        head: t(x.restated ? 'meeting.on' : 'members.on', { day: start }),
-        class: 'other-count hide-s',
-        num: true,
-        cell: ofTier(r => num(earnerOf(r)?.customers ?? 0)),
-      },
     spend > 0 && { head: t('money'), num: true, cell: r => h('b', {}, money(earned(r))) },
     spend > 0 && { head: t('of.money'), class: 'hide-s', num: true, cell: r => share(x, r, earned(r) / spend) },
   ];

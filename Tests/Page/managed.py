@@ -21,6 +21,7 @@ from processes import TIMEOUT, request
 from served_shop import Shop, temporary_shop
 from visit import Place
 
+TOP_TIER = 'tier == "high_value" && orders_total > 0'
 TIERS = [{"name": "high_value", "when": "spend_total > 1000"}, {"name": "potential"}]
 SETTINGS = {
     "ladders": [{"name": "tier", "rungs": TIERS}], "warnings": [{"name": "overdue", "when": "since_order > 20d"}],
@@ -67,7 +68,7 @@ def lapse(shop: Shop, playbook: str) -> None:
 
 def start_win_back(shop: Shop, user: Manager, name: str, playbook: str) -> None:
     """It has two offers for the top tier. The destination has the default events, so it hears of the holdout."""
-    user.open_form(template="win_back", audience='tier == "high_value"', name=name, wait="0")
+    user.open_form(template="win_back", audience=TOP_TIER, name=name, wait="0")
     user.fill_form(**{"code-0": OFFERS["A"]})
     user.button("form.variant.add").click()
     user.fill_form(**{"code-1": OFFERS["B"], "cost-1": "0,5"})
@@ -105,7 +106,7 @@ def send_campaign(shop: Shop, user: Manager, name: str) -> None:
     """It is begun in Campaigns without a segment, scheduled for the top tier, and then sent at once.
 
     The preview states the shop's cap, and its rows add up to those who get it."""
-    user.open_form(audience='tier == "high_value"', name=name, holdout="0", trigger="later", time="2099-01-02T09:30")
+    user.open_form(audience=TOP_TIER, name=name, holdout="0", trigger="later", time="2099-01-02T09:30")
     user.preview_form()
     user.submit_form()
     expect(user.card(name)).to_contain_text("09:30")

@@ -53,12 +53,14 @@ def own_calls_name_a_return(place: Place) -> None:
     """Whoever has ordered and sent it back has not been silent."""
     once = {"orders_total": 1, "purchase_days": 1, "usual_gap_days": None}
     with Visit(place) as visit:
-        change_rows(visit, [once | {"returned": {"orders": 1, "recency": days}} for days in (12, 50)])
+        returns = (("returned", 12), ("returned", 50), ("partly_returned", 40))
+        change_rows(visit, [once | {kind: {"orders": 1, "recency": days}} for kind, days in returns])
         visit.open("follow-up")
         latest = "Placed 2 orders, and returned 1. Their latest order (12 days ago) was returned"
         expect_text(visit, "tbody tr >> nth=0", latest)
         expect("no order" not in visit.text("tbody tr >> nth=0"), "the returned order is denied")
         expect_text(visit, "tbody tr >> nth=1", "no order for 40 days. An order was returned (placed 50 days ago)")
+        expect_text(visit, "tbody tr >> nth=2", "Part of an order was returned (placed 40 days ago)")
 
 
 def own_calls_links_on_a_phone(place: Place) -> None:

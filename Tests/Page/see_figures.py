@@ -236,7 +236,7 @@ def own_restated_counts_are_compared_with_each_other(place: Place) -> None:
         expect("492" not in visit.text(".tier-shares") + visit.text(".figures"), "the tier has a second size")
         expect("631 +39" in plain(visit.text(".tier-shares tbody")), "the change is not beside its count")
         visit.picture("overview-restated")
-        expect_text(visit, ".figure:nth-child(2)", "631", "6.6%", "was 592")
+        expect_text(visit, ".figure:nth-child(2)", "631", "8.6%", "among those meeting the rule")
         visit.page.set_viewport_size({"width": 390, "height": 800})
         visit.page.reload()
         visit.page.wait_for_selector(".tier-shares")

@@ -23,8 +23,8 @@ struct CustomerMetrics {
     let usualGap: Int64?
     let purchaseDays: Int64
     private let orders: Int64
-    /// How many days ago each of the fully returned orders was placed.
-    private let returnedOrderAges: [Int64]
+    /// How many days ago each of the fully and of the partly returned orders was placed.
+    private let returnedOrderAges, partlyReturnedOrderAges: [Int64]
 
     init(_ ordinal: Int, _ reader: CustomerReader, _ spend: YearlySpend) {
         let (features, query) = (reader.features(ordinal), reader.query)
@@ -32,7 +32,9 @@ struct CustomerMetrics {
         usualGap = reader.usualGap(of: ordinal)
         purchaseDays = reader.purchases(of: ordinal, features).days
         orders = Int64(features.ordersTotal)
-        returnedOrderAges = reader.refunds(of: ordinal).filter(\.isWhole).map { max(0, features.day - $0.day) }
+        let refunds = reader.refunds(of: ordinal)
+        returnedOrderAges = refunds.filter(\.isWhole).map { max(0, features.day - $0.day) }
+        partlyReturnedOrderAges = refunds.filter { !$0.isWhole }.map { max(0, features.day - $0.day) }
         let values = query.values.prefix(2).map { $0.measure(features, query.constants) }
         (typicalGap, activityTrend) = (values[0], values[1])
         valueAtRisk = CustomerMetrics.valueAtRisk(features)
@@ -74,10 +76,12 @@ struct CustomerMetrics {
         if !rules.hasLadder(named: "usual_gap_days") { json.number("usual_gap_days", usualGap) }
         if !rules.hasLadder(named: "irregular_gap_days") { json.number("irregular_gap_days", irregularGap) }
         if !rules.hasLadder(named: "purchase_days") { json.number("purchase_days", purchaseDays) }
-        guard let recency = returnedOrderAges.min(), !rules.hasLadder(named: "returned") else { return }
-        json.object("returned") {
-            json.number("orders", Int64(returnedOrderAges.count))
-            json.number("recency", recency)
+        for (name, ages) in [("returned", returnedOrderAges), ("partly_returned", partlyReturnedOrderAges)] {
+            guard let recency = ages.min(), !rules.hasLadder(named: name) else { continue }
+            json.object(name) {
+                json.number("orders", Int64(ages.count))
+                json.number("recency", recency)
+            }
         }
     }
 }
