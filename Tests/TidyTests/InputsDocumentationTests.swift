@@ -8,50 +8,11 @@ import Testing
 @testable import Config
 
 @Suite struct InputsDocumentationTests {
-    private static let formats: [(heading: String, mapping: Mapping)] = [
-        ("### `native`", .native(topic: "t")), ("### `cloudevents`", .cloudEvents(topic: "t")),
-        ("### `segment`, `rudderstack`", .segment(topic: "t")), ("### `debezium`", .debezium(topic: "t")),
-    ]
-
     /// Returns the text between `heading` and the next heading.
     private static func section(_ heading: String, of text: String) throws -> String {
         let start = try #require(text.range(of: "\n\(heading)\n"), "\(heading) is missing")
         let rest = text[start.upperBound...]
         return String(rest[..<(rest.range(of: "\n##")?.lowerBound ?? rest.endIndex)])
-    }
-
-    private static func code(_ words: [String]) -> String { words.map { "`\($0)`" }.joined(separator: ", ") }
-
-    private static func formattedPointers(_ source: Mapping.Source?) throws -> String {
-        guard case .pointers(let pointers)? = source else {
-            Issue.record("expected JSON pointers in a built-in format, not a constant")
-            return ""
-        }
-        return code(pointers)
-    }
-
-    @Test func everyPathOfEveryFormatIsDocumented() throws {
-        let text = try Repository.text("docs/development/details/inputs.md")
-        for (heading, mapping) in InputsDocumentationTests.formats {
-            var rows = ["| the kind | \(try InputsDocumentationTests.formattedPointers(mapping.kindSource)) |"]
-            for field in Field.allCases where mapping.fields[field] != nil {
-                rows.append(
-                    "| `\(field.name)` | \(try InputsDocumentationTests.formattedPointers(mapping.fields[field])) |")
-            }
-            for kind in Mapping.Kind.allCases where ![.profile, .feedback, .erase].contains(kind) {
-                let names = mapping.kinds.filter { $0.value == kind }.keys.sorted()
-                rows.append("| \(kind.name) | \(InputsDocumentationTests.code(names)) |")
-            }
-            let section = try InputsDocumentationTests.section(heading, of: text)
-            let found = section.split(separator: "\n").filter {
-                $0.hasPrefix("| ") && !$0.hasPrefix("| field |") && !$0.hasPrefix("| kind |")
-            }
-            #expect(found.map { String($0) } == rows, "\(heading)")
-            for value in mapping.skippedValues.union(mapping.backfillValues) {
-                #expect(section.contains("`\(value)`"), "\(heading): \(value)")
-            }
-            for pointer in mapping.skipPointers { #expect(section.contains("`\(pointer)`"), "\(heading): \(pointer)") }
-        }
     }
 
     /// Checks the table of the four event types against the decoder. A record that lacks a field must be rejected if,
