@@ -210,8 +210,8 @@ import Testing
     @Test func theDocumentedExamplesAreValid() throws {
         let introductory = try Self.examples(in: "docs/events/subscribe.md")
         let detailed = try Self.examples(in: "docs/development/details/subscribe.md")
-        #expect(introductory.count == 1)
-        #expect(detailed.count == 10)
+        #expect(introductory.count == 2)
+        #expect(detailed.count == 4)
         let examples = introductory + detailed
         let verdicts = try EventSchemaTests.validate(examples, closed: true)
         for (example, verdict) in zip(examples, verdicts) { #expect(verdict.errors == [], "\(example)") }
