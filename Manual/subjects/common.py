@@ -66,7 +66,7 @@ def describe(name: str, forms: list[Node]) -> str:
     text: str = next((node["description"] for node in forms if "description" in node), "")
     if not text:
         raise SourceError(f"{name} has no description in its schema")
-    choices = [choice for node in forms for choice in node.get("enum", [])]
+    choices = [choice for node in forms for choice in node.get("enum", node.get("examples", []))]
     if all(f"`{choice}`" in text for choice in choices):
         return text
     return f"{text} Values: {code_list(choices)}."

@@ -256,7 +256,7 @@ import Testing
             (["data", "values", "orders"], [String: Int]()),
             (["data", "values", "orders"], ["90": 1]), (["data", "values", "orders", "90d"], 1.5),
             (["data", "values", "spend", "90d"], 80.0),
-            (["data", "values", "spend", "90d"], "1e3"), (["data", "cause"], ["kind": "guess"]),
+            (["data", "values", "spend", "90d"], "1e3"), (["data", "cause"], ["kind": 1]),
             (["data", "cause"], ["kind": "event"]),
             (["data", "cause"], ["kind": "deadline", "due": "soon"]),
             (["data", "scores"], NSNull()), (["data", "scores", "churn_risk"], 1.5),
@@ -304,7 +304,7 @@ import Testing
         ]
         return good.keys.map { name in good.filter { $0.key != name } } + [
             good.replacing(["value"], "1"), good.replacing(["threshold"], "1"), good.replacing(["holds"], "no"),
-            good.replacing(["unit"], "days"), good.replacing(["unit"], "money"), good.replacing(["unit"], "text"),
+            good.replacing(["unit"], 1), good.replacing(["unit"], "money"), good.replacing(["unit"], "text"),
             good.replacing(["unit"], "duration").replacing(["value"], 1.5), good.replacing(["condition"], ""),
             good.replacing(["unit"], "condition"),
         ]
@@ -355,6 +355,31 @@ import Testing
         #expect(try EventSchemaTests.validate([text], closed: true)[0].errors != [])
     }
     #endif
+
+    /// A subscriber keeps this release's schemas, and a later release adds a value. rfmd itself writes only known ones.
+    @Test func aNewValueOfAGrowingListFailsOnlyClosedValidation() throws {
+        let alert = #"""
+            {"specversion":"1.0","id":"churn-1772020800000-raised","source":"/rfmd/cluster/rfmd",\#
+            "type":"rfm.alert.raised.v1","subject":"churn","time":"2026-02-25T12:00:00.000Z",\#
+            "datacontenttype":"application/json","partitionkey":"churn","data":{"alert":"churn",\#
+            "episode":"churn-1772020800000","raised_at":"2026-02-25T12:00:00.000Z","severity":"high",\#
+            "since":"2026-02-18","value":0.3,"usual":0.1,"unit":"share","ladder":null,"rung":null}}
+            """#
+        let lines = try Self.replay() + Self.replay(Self.playbooks, Self.campaignInput) + [alert]
+        let fields = [
+            ("tier.changed", "kind"), ("tier.changed", "unit"), ("action.withdrawn", "reason"),
+            ("trial.skipped", "reason"), ("trial.feedback", "feedback"), ("alert.raised", "subject"),
+            ("alert.raised", "partitionkey"), ("alert.raised", "alert"), ("alert.raised", "unit"),
+        ]
+        let later = try fields.map { type, field in
+            let line = try #require(lines.first { $0.contains("\"rfm.\(type).v1\"") && $0.contains("\"\(field)\":") })
+            return line.replacing(try Regex(#""\#(field)":\s*"\w+""#), with: #""\#(field)":"later""#)
+        }
+        for (line, verdict) in zip(later, try Self.validate(later)) { #expect(verdict.errors == [], "\(line)") }
+        for (line, verdict) in zip(later, try Self.validate(later, closed: true)) {
+            #expect(verdict.errors != [], "\(line)")
+        }
+    }
 
     private static func object(_ line: String) throws -> [String: Any] {
         try #require(try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any])

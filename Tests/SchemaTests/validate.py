@@ -1,6 +1,7 @@
 # Validates NDJSON on standard input against the schemas in a folder, and says for each line what is wrong with it.
 #   validate.py FOLDER [closed]
 # "closed": a property that no schema names is an error too. Subscribers must ignore such; rfmd must not write them.
+# So is a value that an open list does not name.
 import glob
 import json
 import os
@@ -9,6 +10,8 @@ import warnings
 
 warnings.simplefilter("ignore", DeprecationWarning)  # RefResolver is the way that old and new jsonschema both have
 import jsonschema
+
+FOR_LATER_RELEASES = "Accepts what a later release adds."
 
 
 def close(schema):
@@ -19,6 +22,10 @@ def close(schema):
     elif isinstance(schema, dict):
         if "properties" in schema and "required" in schema:
             schema["additionalProperties"] = False
+        if "examples" in schema:
+            schema["enum"] = schema["examples"]
+        if "oneOf" in schema:
+            schema["oneOf"] = [form for form in schema["oneOf"] if form.get("$comment") != FOR_LATER_RELEASES]
         for item in schema.values():
             close(item)
 
