@@ -258,6 +258,8 @@ private final class TwoShards {
         let orders = try shop.compose().orders
         withKnownIssue("no older snapshot is searched for a customer who is in neither of the newest") {
             #expect(orders.values.reduce(0, +) == 3)
+        } matching: { _ in
+            orders.values.reduce(0, +) == (hasBackup ? 2 : 1)
         }
     }
 

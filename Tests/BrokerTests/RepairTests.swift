@@ -296,9 +296,11 @@ extension BrokerTests {
             try send(4, "bo")
             try run("--rebuild")
             try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-replaced-input"))
-            withKnownIssue("the state does not say from which input an order came") {
+            try withKnownIssue("the state does not say from which input an order came") {
                 let refusal = try rfmd("recount", status: 1)
                 #expect(refusal.contains("3 orders that the inputs lack"), "\(refusal)")
+            } matching: { issue in
+                issue.comments.contains { $0.rawValue.contains("deleted: ") }
             }
         }
 

@@ -187,8 +187,12 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
     }
 
     @Test func theLatestOfThreeRecordsDecidesADisputeUnderAnExactTotal() throws {
-        let lost = try Merging.engine([update(1), refund(20, 100), refund(25, 100), refund(22, 0)])
-        withKnownIssue("a refund has one time, which an exact total needs") { #expect(lost.totals() == [0, 0]) }
+        let totals = try Merging.engine([update(1), refund(20, 100), refund(25, 100), refund(22, 0)]).totals()
+        withKnownIssue("a refund has one time, which an exact total needs") {
+            #expect(totals == [0, 0])
+        } matching: { _ in
+            totals == [1, 100]
+        }
     }
 
     @Test func theSecondEditionIgnoresALateTotal() throws {

@@ -237,6 +237,8 @@ private func row(deletedAt: String) -> String {
             TopicCase(input: "format: shopify", records.joined(separator: "\n")))
         withKnownIssue("The update cannot be told from an edit, which lowers the amount without a refund.") {
             #expect(customers == ["7: 1 orders, 7000"])
+        } matching: { _ in
+            customers == ["7: 1 orders, 4000"]
         }
     }
 

@@ -103,6 +103,8 @@ private struct Input {
         let again = try read(inputs + [Input("purchase", "a", at: 7)])
         withKnownIssue("without offsets, only its timestamp can say whether a record preceded an erasure") {
             #expect(again == ["b 9", "a 7"])
+        } matching: { _ in
+            again == ["b 9"]
         }
     }
 
@@ -117,6 +119,8 @@ private struct Input {
         let corrected = try read([request, Input("purchase", "a", at: 9)])
         withKnownIssue("an erasure does not store that its cutoff came from an unconfirmed clock") {
             #expect(corrected.contains("a 9"))
+        } matching: { _ in
+            corrected.isEmpty
         }
     }
 

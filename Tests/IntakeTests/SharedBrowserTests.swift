@@ -124,9 +124,11 @@ import Worker
             purchase("ann", #""customer_id":"7","also":["tablet"]"#),
             purchase("bea", #""customer_id":"tablet","anonymous":true"#),
         ]
-        let results = try S(inputs: ["{ topic: web, format: native }"]).replay([records])
+        let customers = try S(inputs: ["{ topic: web, format: native }"]).replay([records])[0].customers
         withKnownIssue("only a tracker's input notes the addresses that tell a guest from the browser's owner") {
-            #expect(results[0].customers == ["7 1 500", "bea@example.org 1 500"])
+            #expect(customers == ["7 1 500", "bea@example.org 1 500"])
+        } matching: { _ in
+            customers == ["7 2 1000"]
         }
     }
 

@@ -214,9 +214,10 @@ extension SourceWatch {
         let signUps = (0..<21).map { time("2026-01-05T12:00") + $0 * 6 * day }
         watch.deliver((runs + signUps).sorted(), from: "tracker")
         let announcements = watch.takeAnnouncements()
-        #expect(announcements.allSatisfy { $0.contains(" 2026-01-") })
         withKnownIssue("in a source's first weeks, its billing run looks like a weekly one") {
             #expect(announcements == [])
+        } matching: { _ in
+            announcements.allSatisfy { $0.contains(" 2026-01-") }
         }
     }
 
@@ -307,7 +308,11 @@ extension SourceWatch {
 
     @Test func anInputThatShardsReadDirectlyIsWatched() throws {
         let watched = try configuration("inputs: [{ topic: orders }]").watchOptions.topics
-        withKnownIssue("only the intake sees all records of a source") { #expect(watched == ["orders"]) }
+        withKnownIssue("only the intake sees all records of a source") {
+            #expect(watched == ["orders"])
+        } matching: { _ in
+            watched.isEmpty
+        }
     }
 }
 
