@@ -1,4 +1,4 @@
-# Four tiers with fixed thresholds, a lifecycle and two warnings. This is the default.
+# Four tiers with fixed thresholds, a lifecycle and two warnings. It applies if `preset` is not set.
 ladders:
   - name: tier
     hold: 30d
