@@ -22,6 +22,8 @@ def search(visit: Visit, query: str) -> list[str]:
 def check_search(visit: Visit) -> None:
     expect(not search(visit, "<b>(nowhere"), "a text that is on no page is found")
     expect(search(visit, "客户订单流失"), "Chinese words without spaces are not found")
+    for term in "GDPR", "failover", "high availability", "rollback", "OAuth":
+        expect(search(visit, term), f"{term} is not found")
     are_internal = [address.startswith("development/") for address in search(visit, "compact")]
     expect(len(set(are_internal)) == 2 and are_internal == sorted(are_internal), "the users' pages are not first")
     # The repeated search leads to the page that is already open.

@@ -4,11 +4,19 @@ import Testing
 
 @Suite struct ManualLengthTests {
     /// Counts as `wc -w` does.
+    private func words(in paths: [String]) throws -> Int {
+        try paths.map { try Repository.text($0).split(whereSeparator: \.isWhitespace).count }.reduce(0, +)
+    }
+
+    @Test func theDetailsHaveAtMostThirtyFiveThousandWords() throws {
+        let words = try words(in: Repository.files("docs/development/details", suffixes: [".md"]))
+        #expect(words > 10_000)
+        #expect(words <= 35_000, "delete what repeats the code, a schema, the screen or the manual")
+    }
+
     @Test func theUsersPagesHaveAtMostEightyThousandWords() throws {
-        var words = 0
-        for path in try Repository.files("docs", suffixes: [".md"]) where !path.hasPrefix("docs/development/") {
-            words += try Repository.text(path).split(whereSeparator: { $0.isWhitespace }).count
-        }
+        let pages = try Repository.files("docs", suffixes: [".md"])
+        let words = try words(in: pages.filter { !$0.hasPrefix("docs/development/") })
         #expect(words > 10_000)
         #expect(words <= 80_000, "say each thing once, or move rare cases to docs/development/details")
     }
