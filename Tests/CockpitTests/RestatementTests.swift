@@ -155,8 +155,9 @@ extension TestShop {
         let daily = try DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history)
         for (age, isCovered) in [(Int64(480), true), (460, false), (440, false), (419, true)] {
             let days: DayRange = (today - age)...(today - age + 29)
-            let source = try cockpit.comparable(daily, on: days, since: days.lowerBound - 1).source(0)
-            #expect(source.restatement == nil && source.covers(days) == isCovered, "\(age)")
+            let past = try cockpit.comparable(daily, on: days, since: days.lowerBound - 1)
+            #expect(past.source(0).restatement == nil, "\(age)")
+            #expect(try past.unbroken([days], on: 0) == (isCovered ? [days] : []), "\(age)")
         }
     }
 
@@ -179,7 +180,7 @@ extension TestShop {
         let daily = try DailyAggregates(cockpit.aggregatesCache.current(), cockpit.history)
         let (recent, old): (DayRange, DayRange) = ((today - 120)...(today - 91), (today - 485)...(today - 456))
         #expect(try cockpit.comparable(daily, on: recent, since: today - 486, waits: true).isRestated(0) == hasKey)
-        #expect(try cockpit.comparable(daily, on: old, since: today - 486).source(0).covers(old) == !hasKey)
+        #expect(try cockpit.comparable(daily, on: old, since: today - 486).unbroken([old], on: 0).isEmpty == hasKey)
     }
 
     @Test func anErasureDropsTheRestatement() throws {
