@@ -225,11 +225,13 @@ export function notLost(q) {
   return ladder?.rungs.filter(r => r.lost).map(r => `!(${ladder.name} == "${r.name}")`) ?? [];
 }
 
+/** @type {(ladder: string, rung: string) => boolean} Whether a tier's size leaves out its prospects. */
+export const countsOnlyBuyers = (ladder, rung) =>
+  names.ladders.find(l => l.name === ladder)?.rungs_of_buyers?.includes(rung) ?? false;
+
 /** @type {(ladder: string, rung: string) => string} The rule that selects those whom a tier's size counts. */
-export function membersOf(ladder, rung) {
-  const countsBuyers = names.ladders.find(l => l.name === ladder)?.rungs_of_buyers?.includes(rung);
-  return `${ladder} == ${literal(rung)}${countsBuyers ? ' && orders_total > 0' : ''}`;
-}
+export const membersOf = (ladder, rung) =>
+  `${ladder} == ${literal(rung)}${countsOnlyBuyers(ladder, rung) ? ' && orders_total > 0' : ''}`;
 
 // Only names that the configuration has, and numbers, become part of a rule. One that somebody wrote himself is joined to them
 // as it is; `shift` is where it begins.

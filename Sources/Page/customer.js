@@ -49,7 +49,7 @@ const openWarning = c => strongestOf(c.alerts.filter(a => a.active));
 const marginOf = ladder => names.ladders.find(l => l.name === ladder)?.margin;
 
 // The rung he is on, or for him who meets no rule, that; and what the next better one takes.
-function why(stand, isFirst, { fit }) {
+function why(stand, isFirst, { fit, returned }) {
   const own = stand.rungs.find(r => r.rung === stand.rung),
     order = ordered(stand.ladder),
     better = order
@@ -67,6 +67,7 @@ function why(stand, isFirst, { fit }) {
           : null;
   return [
     delay && small(delay),
+    isFirst && returned && small(t('why.returned')),
     own?.rule ? bars(own.rule, own.conditions, fit) : delay ? null : h('p', { class: 'quiet-text' }, t('why.rest')),
     isFirst && better
       ? [

@@ -1,6 +1,6 @@
 // Which customers are it? Found by what they did, or by a rule.
-import { names, ask, href, filter, may, days, unscoped, Refusal, chosenSegment } from './api.js';
-import { h, t, table, pages, named, rung, ladderName, num, money, ago, heading, warningTag, signed, pct } from './ui.js';
+import { names, ask, href, filter, may, days, unscoped, Refusal, chosenSegment, countsOnlyBuyers } from './api.js';
+import { h, t, table, pages, named, rung, rungName, ladderName, num, money, ago, heading, warningTag, signed, pct } from './ui.js';
 import { exportActions } from './export.js';
 import { campaignActions } from './one-off.js';
 import { noModel } from './fit.js';
@@ -31,6 +31,12 @@ function changeColumns(split) {
   ];
 }
 
+/** @type {(ladder: string, row: Object) => HTMLElement} Marks a prospect whom the tier's size does not count. */
+function tier(ladder, row) {
+  const isApart = row.orders_total === 0 && countsOnlyBuyers(ladder, row[ladder]);
+  return rung(ladder, row[ladder], rungName(ladder, row[ladder]) + (isApart ? t('aside', { x: t('rung.prospect') }) : ''));
+}
+
 // The sort order names a column's expression, with "-" for falling.
 function columns({ rows, fit, sum, as_of: now }, sort, split) {
   const [ladder] = names.ladders,
@@ -49,7 +55,7 @@ function columns({ rows, fit, sum, as_of: now }, sort, split) {
   ];
   return [
     { head: t('customer'), class: 'm-a', sort: 'customer_id', cell: r => named(r, warningTag(r.warnings)) },
-    ladder && { head: ladderName(ladder.name), class: split ? 'hide-s' : 'm-c', cell: r => rung(ladder.name, r[ladder.name]) },
+    ladder && { head: ladderName(ladder.name), class: split ? 'hide-s' : 'm-c', cell: r => tier(ladder.name, r) },
     number(t('last.order'), 'recency', r => ago(r.recency, now), split ? 'hide-s' : 'm-d'),
     ...(split ? changeColumns(split) : isByRisk(sort) ? riskColumns : spendColumns),
     !fit.no_model &&

@@ -169,7 +169,8 @@ async function draw({ quiet = false, back = null, loaded = null } = {}) {
     const needsStatus = Date.now() - statusAt > 30000 || shown?.view === upload,
       [answer, status] = await Promise.all([loaded ?? view.load(a), needsStatus ? loadStatus() : null]).catch(whoMayEnter);
     if (mine !== turn) return;
-    if (answer?.rules_version && version && answer.rules_version !== version) await learn();
+    // The rules may also have changed during a view that names no version, as an upload brings the first fit.
+    if (answer?.rules_version && (version || shown) && answer.rules_version !== version) await learn();
     version = answer?.rules_version ?? version;
     const isEmpty = answer && !view.figures(answer, a) && !(status ?? (await loadStatus())).shards.some(x => x.customers);
     await released();
