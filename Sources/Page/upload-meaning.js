@@ -23,6 +23,12 @@ function mainColumn({ option, value, choices }) {
   return h('div', { class: 'main-column' }, h('span', {}, label), correction(label, option, value, answers));
 }
 
+/** @type {(answers: string[]) => HTMLElement} Credit notes may have the same columns as the invoices beside them. */
+function tableRole(answers) {
+  const label = t('rows.role');
+  return h('div', { class: 'main-column' }, h('span', {}, label), correction(label, 'table', 'orders', { orders: [], refunds: answers }));
+}
+
 /** @type {(column: {name: string, values: Object[]}) => HTMLElement} */
 function valuesTable({ name, values }) {
   const label = ({ value }) => value || t('rows.empty');
@@ -64,6 +70,7 @@ function meaningCard(meaning, reading) {
   return card(
     { title: t('rows.title'), note: tableName(meaning.table), kind: 'reading row-meaning' },
     meaning.main_columns.map(mainColumn),
+    meaning.as_refunds?.length > 0 && tableRole(meaning.as_refunds),
     meaning.columns.filter(column => column.is_status).map(valuesTable),
     sumTable(meaning, reading),
     others.length > 0 && folded(t('rows.others'), others.map(valuesTable)),

@@ -12,7 +12,9 @@ import Testing
 
     /// Imports a table and types `answers` at the prompts. Returns the resulting options, or nil if the import was
     /// refused.
-    private func interview(_ table: String, _ answers: [String], given: [String: String] = [:]) throws -> (
+    private func interview(
+        _ table: String, _ answers: [String], given: [String: String] = [:], command: String = "explore"
+    ) throws -> (
         options: String?, screen: String
     ) {
         let folder = try TemporaryFolder()
@@ -20,7 +22,7 @@ import Testing
         let file = try DiskFile(try folder.write(table, to: "orders.csv"))
         var (lines, screen) = (answers[...], "")
         let terminal = Prompt(readLine: { lines.popFirst() }, write: { screen += $0 })
-        var invocation = Invocation(command: "explore")
+        var invocation = Invocation(command: command)
         invocation.values = given
         invocation.repeated = given.mapValues { [$0] }
         let imported = try? ImportedFiles.read([file], unread: [], invocation, nil, isNewShop: true, asking: terminal)
@@ -49,6 +51,15 @@ import Testing
         #expect(
             result.options == "--currency EUR --grants 'Newsletter=B' --refusals 'Newsletter=A,Newsletter=C'",
             "\(result.screen)")
+    }
+
+    /// A shop would otherwise refuse the files after the user has confirmed them.
+    @Test func aNewShopAsksAboutARefundOfUnknownAmount() throws {
+        let rows = "1,2025-09-14,ann,30.00,paid\n2,2025-09-15,bo,9.00,partially refunded\n"
+        let result = try interview(
+            "order no,date,customer,total,status\n" + rows, ["yes", "yes"], given: ["currency": "EUR"], command: "serve"
+        )
+        #expect(result.options == "--currency EUR --sales 'paid,partially refunded'", "\(result.screen)")
     }
 
     @Test func theMeaningIsCorrectedConfirmedAndSaved() throws {

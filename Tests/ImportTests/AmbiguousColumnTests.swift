@@ -225,7 +225,7 @@ import Testing
         let file = MemoryFile(Self.table("Total,Payment", "50,40", "30,30", "20,18"))
         let importer = try Importer.read([file], choices, currency: "EUR")
         importer.totalRivals(in: [file], customers: nil)
-        #expect(importer.summary.contains("EUR 88.00 with --amount 'Payment'"), "\(importer.summary)")
+        #expect(importer.summary.contains("EUR 88.00 with --amount Payment"), "\(importer.summary)")
     }
 
     @Test(arguments: [

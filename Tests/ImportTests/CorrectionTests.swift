@@ -10,6 +10,8 @@ import Testing
         var choices = ImportChoices()
         for role in ImportChoices.Role.allCases { choices.columns[role] = options[role.rawValue] }
         if let entry = options["meaning"] { try choices.addMeaning(entry) }
+        try choices.addTableRoles(options["table"] ?? "")
+        try choices.conflicts.addAnswers(options["earlier"] ?? "")
         let importer = try Importer.read(files, choices, currency: "EUR")
         importer.totalRivals(in: files, customers: nil)
         return importer
@@ -38,6 +40,35 @@ import Testing
         #expect(try orders(text, choosing: "Unit price", in: columns[3].question) == ["ann 5.00", "bo 7.00"])
         let changed = try read(text, ["amount": "Fee", "quantity": "none"]).meanings[0].mainColumns[3]
         #expect(try orders(text, choosing: "Unit price × Qty", in: changed.question) == ["ann 10.00", "bo 21.00"])
+    }
+
+    @Test func creditNotesThatLookLikeInvoicesCanBeSubtracted() throws {
+        let header = "Number,Customer,Invoice Date,Total\n"
+        let files = [
+            MemoryFile("a.csv", Array("\(header)I1,Alder,2025-03-14,500\nI2,Birch,2025-03-19,320\n".utf8)),
+            MemoryFile("b.csv", Array("\(header)N1,Birch,2025-03-28,20\n".utf8)),
+        ]
+        let misread = try read(files)
+        #expect(misread.totalAfterRefunds == "EUR 840.00")
+        #expect(try read(files, try #require(misread.meanings[1].asRefunds)).totalAfterRefunds == "EUR 800.00")
+        #expect(try read([files[0]]).meanings[0].asRefunds == nil)
+    }
+
+    /// Di's voucher is inserted as the third. Ann's first one then has the number of her second.
+    @Test(arguments: [false, true]) func twoExportsWithRenumberedVouchersRaiseAQuestion(isNewestFirst: Bool) throws {
+        func book(_ name: String, _ sales: [String]) -> MemoryFile {
+            let rows = sales.enumerated().map { "\($0 + 1),\($1)\n" }
+            return MemoryFile(name, Array("Invoice No,Date,Party Name,Amount\n\(rows.joined())".utf8))
+        }
+        let (start, end) = (["2025-03-14,Ben,100", "2025-03-15,Cy,200"], ["2025-03-17,Ann,300", "2025-03-18,Ann,400"])
+        var files = [
+            book("one.csv", start + end), book("two.csv", start + ["2025-03-16,Di,50"] + end + ["2025-03-21,Ben,600"]),
+        ]
+        if isNewestFirst { files.reverse() }
+        let refusal = try #require(throws: Refusal.self) { try read(files) }
+        #expect(refusal.message.contains("'4' of Ann") && refusal.message.contains("one.csv has '3' of Ann"))
+        let importer = try read(files, try #require(refusal.questions.first).choices[0].options)
+        #expect(importer.totalAfterRefunds == "EUR 1650.00" && importer.headline.orders == 6)
     }
 
     @Test func theTotalIsAfterRefunds() throws {

@@ -52,7 +52,7 @@ struct ReadingTests {
         #expect(try Importer.read([file], currency: "EUR").workedOrder?.customer == "bob")
     }
 
-    @Test(arguments: [("Bottles", 1, "--quantity 'Bottles'"), ("Payment", 80, "--amount 'Payment'")])
+    @Test(arguments: [("Bottles", 1, "--quantity 'Bottles'"), ("Payment", 80, "--amount Payment")])
     func weakEvidenceOffersTheOtherReading(name: String, least: Int, option: String) throws {
         let rows = (100..<130).map { "A\($0),2025-01-14,ann,\($0),\(least + $0 % 3)\n" }.joined()
         let files = [MemoryFile("Order,Date,Customer,Order amount,\(name)\n" + rows)]

@@ -126,6 +126,10 @@ def test_renumbered_vouchers_count_once(shop: Shop) -> None:
     del sales[1]
     run(shop, book([*sales, ("c", 16, 1)]), "--send --earlier renumbered=same,missing=cancel")
     await_totals(shop, {"a": (4, 8700), "b": (1, 6000), "c": (2, 5100)})
+    # One voucher is corrected, and gets another number too.
+    sales = [("d", 11, 2), *sales[:-2], ("c", 14, 55), sales[-1], ("c", 16, 1), ("d", 17, 3)]
+    run(shop, book(sales), "--send --earlier renumbered=same")
+    await_totals(shop, {"a": (4, 8700), "b": (1, 6000), "c": (2, 5600), "d": (2, 500)})
 
 
 def test_a_customer_who_is_stored_with_a_no_break_space_keeps_that_id(shop: Shop) -> None:

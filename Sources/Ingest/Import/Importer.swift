@@ -88,7 +88,10 @@ struct ParsedTable {
 
     /// Returns the value of an order's returned lines, or 0 if the rows only repeat the order's total.
     func returnedItems(ofOrder index: Int, in ledger: OrderLedger) -> Int64 {
-        isSummed && !startsWithTotal ? min(max(0, ledger.returnedItems[index] ?? 0), Limits.amountMinorUnits) : 0
+        guard let lines = ledger.returnedItems[index], !startsWithTotal,
+            isSummed || lines.first != ledger.orders[index].amount.first
+        else { return 0 }
+        return min(max(0, lines.sum), Limits.amountMinorUnits)
     }
 
     /// Returns an order's amount before refunds, its parts, and whether its negative rows are a refund or a discount.
@@ -185,6 +188,7 @@ package final class Importer {
                 ?? tables[index].exportTime
         }
         resolveAliases()
+        if refusals.isEmpty { try resolveRenumberedOrders(layouts: layouts) }
         // A list of cancelled orders supersedes every table that has the same orders.
         ledger.resolveDuplicates(tables.map { $0.table.listsCancellations ? .max : $0.exportTime }, layouts)
         let sums = FinalOrders.sumsRows(ledger, tables)

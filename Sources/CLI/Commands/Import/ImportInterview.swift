@@ -55,6 +55,10 @@ struct ImportInterview {
             let run = { pick("Which column?", names).flatMap { change(others[$0].column, in: others[$0].table) } }
             actions.append(("other", "let another column say which rows count", run))
         }
+        if case let candidates = tables.filter({ $0.asRefunds != nil }), !candidates.isEmpty {
+            let run = { pick("Which table?", candidates.map { ($0.name, "") }).flatMap { candidates[$0].asRefunds } }
+            actions.append(("refunds", "subtract a table of credit notes from the others", run))
+        }
         let orders = "\(importer.headline.orders.counted("order")) of \(importer.customerCount.counted("customer"))"
         let text = "That makes \(orders), for \(importer.totalAfterRefunds) after refunds. Is this right?"
         return pick(text, actions.map { ($0.name, $0.detail) }, suggestion: "yes").flatMap { actions[$0].run() }

@@ -1,4 +1,4 @@
-// Prints the lines of `rfmd import --json`, which the cockpit's upload reads. docs/orders/import.md describes them.
+// Prints the lines of `rfmd import --json`, which the cockpit's upload reads.
 import Guesser
 import Import
 import Model
@@ -88,6 +88,7 @@ enum ImportJSON {
                 json.strings("answers", ImportAnswers.encoded(choice.options))
             }
         }
+        json.strings("as_refunds", ImportAnswers.encoded(table.asRefunds ?? [:]))
         json.objects("columns", table.columns) { column in
             json.string("name", column.name)
             json.bool("is_status", column.isStatus)

@@ -138,12 +138,17 @@ struct ImportedFiles {
             }
             if try recall() { continue }
             if answers.release(contradictedBy: importer.meanings) { continue }
+            if invocation.command == "serve", let undecided = importer.pendingDecision,
+                interview?.promptForOptions(after: undecided, into: &answers) == true
+            {
+                continue
+            }
             if confirms, !mapping.layouts.contains(layout?.description ?? "") {
                 guard let correction = interview?.confirm(importer) else {
                     throw Refused(refusal: Refusal("the meaning of the rows was not confirmed"), layout: layout)
                 }
                 // A user who leaves out the only table has nothing to return to.
-                beforeCorrection = correction["table"] == nil ? answers : nil
+                beforeCorrection = correction["table"] == nil || importer.meanings.count > 1 ? answers : nil
                 answers.add(correction)
                 if !correction.isEmpty { continue }
             }

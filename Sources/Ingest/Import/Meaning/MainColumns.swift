@@ -51,7 +51,9 @@ extension ParsedTable {
 
     /// Offers these columns as they are, and then each unit price times the quantity.
     private func amountQuestion(among candidates: [Int], _ choices: ImportChoices) -> Question {
-        let quantity = columns.amount.quantity ?? columns.quantity
+        // The user may have said that there is no quantity, and must be able to take that back.
+        let named = table.columns.indices.first { table.columns[$0].has(.quantity) && table.profiles[$0].isAmount }
+        let quantity = columns.amount.quantity ?? columns.quantity ?? (choices.columns[.quantity] == nil ? nil : named)
         let prices = table.possibleAmounts.filter {
             quantity != nil && $0 != quantity && !table.columns[$0].has(.total)
         }

@@ -39,6 +39,9 @@ package struct TableMeaning {
     /// The columns of the amount, such as `Total − Discount`.
     package let amount: String
     package let mainColumns: [MainColumn]
+    /// The options with which this table of orders is subtracted from the others, as credit notes may look like
+    /// invoices. It is nil if there is no other table of orders.
+    package let asRefunds: [String: String]?
     package let columns: [Column]
     /// The unread columns of numbers. Only programs get their sums, which add up rows and not orders.
     package let unreadSums: [(name: String, sum: String)]
@@ -106,6 +109,7 @@ extension Importer {
                 beginsOrders: sales.contains { Int(ledger.orders[$0.order].row) == $0.row },
                 lacksCustomers: sales.isEmpty && value.refund == nil && hasOnlyGuests)
         }
+        let hasSeveralOfOrders = tables.count { $0.columns.refundTable == nil } > 1
         return tables.map { parsed -> TableMeaning in
             let (table, roles, contacts) = (parsed.table, parsed.columns, contactColumns(parsed))
             let columns = parsed.tallies.short.filter { !contacts.contains($0.column) }.map { short in
@@ -120,9 +124,12 @@ extension Importer {
                     (name: table.uniqueName(of: numbers.column), sum: money($0, 2))
                 }
             }
+            let asRefunds = choices.question(about: table.ownName, labelled: table.name, among: [.refunds]).choices[0]
             return TableMeaning(
                 name: table.name, grouping: parsed.grouping, amount: roles.amount.formula { table.columns[$0].text },
-                mainColumns: parsed.mainColumns(choices), columns: columns, unreadSums: unread)
+                mainColumns: parsed.mainColumns(choices),
+                asRefunds: hasSeveralOfOrders && roles.refundTable == nil ? asRefunds.options : nil, columns: columns,
+                unreadSums: unread)
         }
     }
 }

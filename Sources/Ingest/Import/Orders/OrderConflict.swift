@@ -11,6 +11,8 @@ package struct OrderConflict: Sendable {
     let assumesSame: Bool
     /// False if even a user who could be asked is only warned.
     let asks: Bool
+    /// Who has the earlier order. That is a table if the files disagree with each other.
+    var holder = "rfmd"
 
     private var finding: String {
         let (new, old) = example
@@ -25,7 +27,7 @@ package struct OrderConflict: Sendable {
             case .renumbered: "an earlier order's buyer, time and amount under another number, as after a renumbering"
             }
         return "In \(count.counted("case")), the files have \(resemblance). For example, they have '\(new.id)' of "
-            + "\(new.person) at \(CivilTime.text(new.time)), and rfmd has '\(old.id)' of \(old.person) at "
+            + "\(new.person) at \(CivilTime.text(new.time)), and \(holder) has '\(old.id)' of \(old.person) at "
             + "\(CivilTime.text(old.time))."
     }
 

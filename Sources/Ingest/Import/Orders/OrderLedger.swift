@@ -169,7 +169,7 @@ final class OrderLedger {
     var datedRefunds: [DatedRefund] = []
     var soldLines: [SoldLine] = []
     /// The value of the lines that were left out of each order because they were returned.
-    var returnedItems: [Int: Int64] = [:]
+    var returnedItems: [Int: RowSum] = [:]
     /// The orders that each table of payments is joined with. Tables that pay the same orders add up, as if they were one.
     var paidOrders: [Int32: ObjectIdentifier] = [:]
     /// The number of reversed refunds for each order and amount.
@@ -289,7 +289,7 @@ final class OrderLedger {
     /// `exportTimes` and `layouts` are indexed by table. Tables with the same layout come from the same kind of export
     /// and use the same date column. A layout of -1 gives no such guarantee.
     func resolveDuplicates(_ exportTimes: [Int64], _ layouts: [Int]) {
-        for index in orders.indices where orders[index].duplicateOf >= 0 {
+        for index in orders.indices where orders[index].duplicateOf >= 0 && !orders[index].isReplaced {
             var other = Int(orders[index].duplicateOf)
             while other >= 0, orders[other].isReplaced || !isSame(index, other, layouts) {
                 other = Int(orders[other].duplicateOf)
@@ -297,12 +297,17 @@ final class OrderLedger {
             if other < 0 { continue }
             let isNewer = exportTimes[Int(orders[index].table)] > exportTimes[Int(orders[other].table)]
             let (kept, old) = isNewer ? (index, other) : (other, index)
-            orders[old].isReplaced = true
-            replacements[Int32(old)] = Int32(kept)
+            replace(old, by: kept)
             // One table may have the total on a single row while the other repeats it on every row.
             let (one, two) = (orders[kept].amount, orders[old].amount)
             if one.sum != two.sum && one.first != two.first { conflicts.append((kept, old)) }
         }
+    }
+
+    /// Lets an order of one table stand for the same order in another.
+    func replace(_ old: Int, by kept: Int) {
+        orders[old].isReplaced = true
+        replacements[Int32(old)] = Int32(kept)
     }
 
     /// Records that a refund was reversed, as with a chargeback that the shop won.

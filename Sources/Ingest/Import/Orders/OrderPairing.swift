@@ -8,6 +8,7 @@
 //     buyer, number, time, amount                no number, a lone repeat     question `repeated`
 //     buyer, number, time, amount                                             same order
 //     buyer, time, amount         number         the numbers have moved on    question `renumbered`
+//     buyer, time                 the rest       the answer to that is `same` same order
 //     buyer, day, the day's sum   the orders     most orders of these days    question `grouping`
 //     buyer, number, time         amount                                      same order
 //     buyer, day, amount          time           no number, one side at noon  question `zone`
@@ -100,22 +101,27 @@ struct OrderPairing {
     }
 
     /// Tally renumbers the later vouchers when one is inserted or deleted. Orders then recur under their neighbours'
-    /// numbers. A second till also clashes with stored numbers, but few of its sales equal a stored one.
+    /// numbers. A second till also has `clashes`, which are numbers that both sides use, but few of its sales recur.
+    static func isRenumbering(_ recurring: [Pair], clashes: Set<String>) -> Bool {
+        let explained = recurring.count { clashes.contains($0.new.number) || clashes.contains($0.old.number) }
+        return explained > 0 && explained * 2 >= clashes.count
+    }
+
     private mutating func pairRenumberedOrders() {
         func isVoucher(_ item: Item) -> Bool { item.isNumbered && !isJoinedLater(item) }
-        let found = find(
-            by: { Key(person: $0.person, amount: $0.amount) },
-            where: { isVoucher($0) && $1.isNumbered && counts($1) })
+        func areVouchers(_ own: Item, _ other: Item) -> Bool { isVoucher(own) && other.isNumbered && counts(other) }
+        let found = find(by: { Key(person: $0.person, amount: $0.amount) }, where: areVouchers)
         guard !found.isEmpty else { return }
         let clashes = Set(new.filter(isVoucher).map(\.number)).intersection(old.filter(counts).map(\.number))
-        let explained = found.count { clashes.contains($0.new.number) || clashes.contains($0.old.number) }
         // Without a clash, only the user's answer tells a renumbered order from a second, equal one.
-        let isLikely = explained > 0 && explained * 2 >= clashes.count
-        guard isLikely || conflicts.answers.isSame[.renumbered] != nil,
+        guard Self.isRenumbering(found, clashes: clashes) || conflicts.answers.isSame[.renumbered] != nil,
             conflicts.isSame(.renumbered, found, assuming: true)
         else { return }
         accept(found)
-        renumbered = Set(found.map { $0.new.index })
+        // Once the numbers have moved on, a corrected voucher has only its buyer and its time to be known by.
+        let corrected = find(by: { Key(person: $0.person) }, where: areVouchers)
+        accept(corrected)
+        renumbered = Set((found + corrected.filter { $0.new.number != $0.old.number }).map { $0.new.index })
     }
 
     private mutating func pairAtEqualTimes(cancelled: Bool) {

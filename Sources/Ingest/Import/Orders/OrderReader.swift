@@ -238,7 +238,7 @@ final class OrderReader {
         defer { readOtherAmounts(row, into: index, amount, isReturn: isReturn, isSold: exclusion == nil, currency) }
         // A line that states a refund stays in the order, because that refund is deducted from the order.
         if let exclusion, !statesRefund(row, amount, currency) {
-            if exclusion == .returnedItem { ledger.returnedItems[index, default: 0] &+= amount ?? 0 }
+            if exclusion == .returnedItem { ledger.returnedItems[index, default: RowSum()].add(amount ?? 0) }
             return exclusion
         }
         // An order with other rows still counts, but its total will be too low.
@@ -419,7 +419,9 @@ final class OrderReader {
             let kept = refundedLines.removeValue(forKey: index) ?? RowSum()
             ledger.reconciliation.leaveOut(
                 rows: order.rows - kept.rows, order.amount.sum &- kept.sum, of: order, as: reason)
-            if reason == .returnedItem { ledger.returnedItems[index] = order.amount.sum &- kept.sum }
+            if reason == .returnedItem {
+                ledger.returnedItems[index] = RowSum(first: order.amount.first, sum: order.amount.sum &- kept.sum)
+            }
             ledger.orders[index].status = .sale
             (ledger.orders[index].amount, ledger.orders[index].rows) = (kept, kept.rows)
             portraits?.store.discardLines(of: index)

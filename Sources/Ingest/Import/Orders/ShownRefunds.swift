@@ -27,7 +27,7 @@ struct ShownRefunds {
                 let index = Int(order.ledgerIndex)
                 // `KnownRefunds` recognises the dated refunds of an earlier import by their time.
                 let dated = ledger.orders[index].isEarlier ? earlier.refunds[order.ledgerIndex] ?? [] : []
-                let returned = order.returned &+ ledger.returnedItems[index, default: 0] &- extra[sale, default: 0]
+                let returned = order.returned &+ (ledger.returnedItems[index]?.sum ?? 0) &- extra[sale, default: 0]
                 return max(0, dated.reduce(returned) { $0 - $1.amount })
             }
         }
