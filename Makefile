@@ -160,11 +160,10 @@ endif
 build-tests: packages-test
 	@export RFMD_TESTS=all; $(call optimised-build,--build-tests)
 
-# Builds the releases from which the part `upgrade` starts, once and without optimisation. Only their binaries are kept.
-COMMIT_OF_0.5.0 := b7efa732
+# Builds the release from which the part `upgrade` starts, once and without optimisation. Only its binary is kept.
 COMMIT_OF_0.6.0 := d3f04dfe
 RELEASED_TREE := .build/released/tree
-released: .build/released/rfmd-0.5.0 .build/released/rfmd-0.6.0
+released: .build/released/rfmd-0.6.0
 
 .build/released/rfmd-%: | packages
 	@git cat-file -e '$(COMMIT_OF_$*)^{commit}' 2>/dev/null || { \

@@ -103,8 +103,11 @@ def revenue(site: Installation, ledger: Ledger) -> Iterator[str]:
     for name in ("revenue", "repeat_rate"):
         yield from figure(name, site, ledger)
         yield from figure(name, site, ledger, 26, 4)
-    sales = json.loads(site.cockpit("/v1/overview"))["sales"]
-    found = (round(sales["value"] * 100), round(sales["refunds"] * 100))
+
+
+def sales(site: Installation, ledger: Ledger) -> Iterator[str]:
+    shown = json.loads(site.cockpit("/v1/overview"))["sales"]
+    found = (round(shown["value"] * 100), round(shown["refunds"] * 100))
     if found != ledger.sales_and_refunds():
         yield f"the sales and the refunds are {found}, not {ledger.sales_and_refunds()}"
 
@@ -134,7 +137,7 @@ def dead_letters(site: Installation, ledger: Ledger) -> Iterator[str]:
             yield f"{dict(record.headers())['__rfmd.errors.exception.message']}: {record.value()}"
 
 
-ALL = [purchases, strangers, consents, follow_ups, calls, tiers, revenue, winners_and_losers, dead_letters]
+ALL = [purchases, strangers, consents, follow_ups, calls, tiers, revenue, sales, winners_and_losers, dead_letters]
 
 
 def json_logs(site: Installation, _: Ledger) -> Iterator[str]:

@@ -261,7 +261,7 @@ def main() -> int:
     form = parser.add_mutually_exclusive_group()
     form.add_argument("--brief", action="store_true", help="few customers and one restore, without repairs or moves")
     form.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
-    form.add_argument("--upgrade", action="store_true", help="begin the brief form with 0.5.0, kill that, and upgrade")
+    form.add_argument("--upgrade", action="store_true", help="begin the brief form with 0.6.0, kill that, and upgrade")
     parser.add_argument("--serve", action="store_true", help="use `rfmd serve`, and KAFKA_HOME only for a move there")
     parser.add_argument("--woocommerce", action="store_true", help="run the second form, which has three sources")
     parser.add_argument("--seed", type=int, default=1)

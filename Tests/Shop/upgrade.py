@@ -1,4 +1,4 @@
-"""Release 0.5.0 runs the shop and is killed at work. Today's rfmd must continue from its configuration and state."""
+"""Release 0.6.0 runs the shop and is killed at work. Today's rfmd must continue from its configuration and state."""
 
 import contextlib
 import json
@@ -8,7 +8,6 @@ import time
 from collections.abc import Iterator
 
 import crm
-import search_checks
 import shopify
 import state_checks
 import trade
@@ -21,11 +20,9 @@ from shop import Shop
 from storm import trading
 
 # The Makefile builds this binary from the same commit.
-OLD_BINARY, OLD_PAGE = ROOT / ".build/released/rfmd-0.5.0", "b7efa732:docs/tasks/shopify.md"
-# The story knows two files and a step of that page by other names.
-RENAMED = {"shop.yaml": "rfmd.yaml", "shop-shopify.secret": "rfmd-shopify.secret", "Add playbooks": "Add campaigns"}
-# These ask what 0.5.0 cannot answer.
-NEW_CHECKS = [state_checks.revenue, state_checks.winners_and_losers, search_checks.search]
+OLD_BINARY, OLD_PAGE = ROOT / ".build/released/rfmd-0.6.0", "d3f04dfe:docs/development/shops/shopify.md"
+# These ask what 0.6.0 cannot answer.
+NEW_CHECKS = [state_checks.sales]
 SERVICES = ["receiver", "daemon", "cockpit", "sender"]
 RECEIVERS = ["erp", "crm", "klaviyo"]
 USERS, PASSWORD = {"bo": "viewer", "mei": "manager"}, "a long password"
@@ -36,10 +33,7 @@ def install_old_release(site: Installation, audit: Audit) -> None:
     if not OLD_BINARY.exists():
         raise FileNotFoundError(f"{OLD_BINARY} is missing: run 'make released'")
     site.install(OLD_BINARY)
-    text = subprocess.check_output(["git", "-C", ROOT, "show", OLD_PAGE], text=True)
-    for old, new in RENAMED.items():
-        text = text.replace(old, new)
-    site.read_page(text)
+    site.read_page(subprocess.check_output(["git", "-C", ROOT, "show", OLD_PAGE], text=True))
     site.overrides["cockpit"] |= {"uploads": True, "alerts": True}
     audit.skipped = NEW_CHECKS
 
