@@ -42,7 +42,8 @@ class ConsentOracle(IdentityOracle):
         event = super()._read_feedback(record)
         name, event.is_unsubscribe = event.customer_id, bool(event.attributes)
         # The spelling of an erased id is not new. Only the refusal of its record is kept (docs/people/erasure.md).
-        is_erased = name in self.people.erasures and self.people.erasures[name].returned_at is None
+        # That ends when the person orders again, also under another spelling.
+        is_erased = name in self.people.erasures and self.people.erasure_of(name).returned_at is None
         if event.attributes and name not in self.addresses and name not in self.people.merged_into and not is_erased:
             event.customer_id = plain(name)
             self.reached["unsubscribe in a new spelling"] += event.customer_id != name

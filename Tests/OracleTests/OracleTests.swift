@@ -129,6 +129,15 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    /// Two spellings of an address are erased. One orders again, and then the other unsubscribes.
+    @Test(.enabled(if: !TestMode.isQuick)) func anUnsubscribeInAnErasedSpellingMakesNoSecondCustomer() throws {
+        let folder = try TemporaryFolder()
+        defer { withExtendedLifetime(folder) {} }
+        let workload = ["--seed", "1870945431166432580", "--for-daemon", "2000", "--visitors"]
+        let run = try compare(workload + ["--keep", folder.url.path], script: "compare_identity.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Runs two comparisons in parallel, because each is a single CPU-bound process.
     private func expectAgreement(_ one: [String], _ other: [String]) async throws {
         async let first = compare(one)
