@@ -261,7 +261,7 @@ export default {
   },
   figures: hasRevenue,
   render(response) {
-    const { months, cohorts } = response;
+    const { cohorts } = response;
     if (!hasRevenue(response)) return heading(t('revenue.none'), t('revenue.none.note'));
     const more = sections({ cohorts: [cohortsCard(cohorts)] });
     return h('div', { class: 'stack' }, headline(response), monthsCard(response), more, disclosure(cohorts));

@@ -87,7 +87,9 @@ import Testing
         func sendRefunds(until daysAgo: Int) {
             for day in refunds.keys.filter({ $0 >= daysAgo }).sorted(by: >) {
                 for (id, order) in refunds.removeValue(forKey: day) ?? [] {
-                    let amount = order.refund.flatMap { $0.amount == order.amount && day % 2 == 0 ? nil : Int64($0.amount) }
+                    let amount = order.refund.flatMap {
+                        $0.amount == order.amount && day % 2 == 0 ? nil : Int64($0.amount)
+                    }
                     shop.refund(id, of: order.customer, at: TestShop.now - Int64(day) * TestShop.day, amount: amount)
                 }
             }
@@ -99,7 +101,9 @@ import Testing
             if hasRegions { values.append(.text("region", order.value(of: "region"))) }
             let time = TestShop.now - Int64(order.daysAgo) * TestShop.day
             shop.send(.purchase, order.customer, at: time, amount: Int64(order.amount), values)
-            if let delay = order.refund?.delay { refunds[order.daysAgo - delay, default: []].append((shop.lastOrder, order)) }
+            if let delay = order.refund?.delay {
+                refunds[order.daysAgo - delay, default: []].append((shop.lastOrder, order))
+            }
         }
         sendRefunds(until: 1)
         return shop.open()
@@ -211,7 +215,8 @@ import Testing
             for (period, days, earlier) in periods.dropLast(hasReturns ? 1 : 0) {
                 let books = Books(orders: orders, days: days, earlier: earlier)
                 let total = Row(name: "", before: books.total(earlier), now: books.total(days))
-                let change = try shop.json("/v1/overview", ["period": period]).object(hasReturns ? "sales_change" : "change")
+                let change = try shop.json("/v1/overview", ["period": period]).object(
+                    hasReturns ? "sales_change" : "change")
                 #expect(change.object("now").number("revenue") == Double(total.now))
                 #expect(change.object("before").number("revenue") == Double(total.before))
                 let ratio = Double(total.now) / Double(total.before)
@@ -230,7 +235,9 @@ import Testing
                 try checkLists(change, books, shop)
                 guard let way, period.hasPrefix("20") else { continue }
                 let sentence = try opening(shop, month: period).replacing(",", with: "")
-                #expect(sentence.hasPrefix("<li>\(hasReturns ? "Sales before refunds" : "Revenue") \(way) \(abs(total.change)).00 USD"))
+                #expect(
+                    sentence.hasPrefix(
+                        "<li>\(hasReturns ? "Sales before refunds" : "Revenue") \(way) \(abs(total.change)).00 USD"))
                 #expect(sentence.contains(" from the ") == !named.isEmpty)
                 for cause in named {
                     let sign = cause.change < 0 ? "−" : "+"
@@ -252,13 +259,16 @@ import Testing
                 return (amount, number <= 1 + seed % 6 ? (amount / (1 + number % 2), 1 + Int(random.next() % 45)) : nil)
             }
             let orders = (1...130).flatMap { daysAgo in
-                day.enumerated().map { Order(daysAgo: daysAgo, customer: daysAgo % 20 * 10 + $0, amount: $1.amount, refund: $1.refund) }
+                day.enumerated().map {
+                    Order(daysAgo: daysAgo, customer: daysAgo % 20 * 10 + $0, amount: $1.amount, refund: $1.refund)
+                }
             }
             let shop = try makeShop(orders)
             for period in ["7d", "30d", "month", "2026-01", "2025-12"] {
                 let overview = try shop.json("/v1/overview", ["period": period])
                 let clauses = ["change", "sales_change"].flatMap { overview.object($0).objects("headline") }
-                #expect(clauses.isEmpty && overview.object("sales_change").number("growth") == 0, "seed \(seed), \(period)")
+                #expect(
+                    clauses.isEmpty && overview.object("sales_change").number("growth") == 0, "seed \(seed), \(period)")
             }
             let report = try shop.text("/v1/report", ["month": "2026-01"])
             #expect(!report.contains(" rose ") && !report.contains("% more"), "seed \(seed)")
@@ -266,10 +276,14 @@ import Testing
         }
     }
 
-    @Test(arguments: [(0, true), (80, false)]) func aProductIsNamedUnlessBasketsMayOverturnIt(fewerBaskets: Int, isNamed: Bool) throws {
+    @Test(arguments: [(0, true), (80, false)]) func aProductIsNamedUnlessBasketsMayOverturnIt(
+        fewerBaskets: Int, isNamed: Bool
+    ) throws {
         var orders: [Order] = []
         func add(_ count: Int, daysAgo: Int, _ products: [String]) {
-            for _ in 0..<count { orders.append(Order(daysAgo: daysAgo, customer: orders.count, amount: 10, products: products)) }
+            for _ in 0..<count {
+                orders.append(Order(daysAgo: daysAgo, customer: orders.count, amount: 10, products: products))
+            }
         }
         for daysAgo in [100, 70, 40] {
             add(100, daysAgo: daysAgo, ["Tea"])
@@ -293,7 +307,8 @@ import Testing
     }
 
     @Test func anEmptyFieldHidesNoOther() throws {
-        let schema = PortraitSchema(attributes: [.init("region", .text), .init("city", .text)], dimensions: ["category", "product"])
+        let schema = PortraitSchema(
+            attributes: [.init("region", .text), .init("city", .text)], dimensions: ["category", "product"])
         let source = try PortraitShop(schema: schema, fit: TestShop.fit)
         for daysAgo: Int64 in [100, 70, 40] {
             for customer in 0..<40 {

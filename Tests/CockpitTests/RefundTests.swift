@@ -13,7 +13,8 @@ import Testing
     private let ladder = LadderSource(
         name: "tier",
         rungs: [
-            .init(name: "prospect", rule: "orders_total == 0 && idle < 1d"), .init(name: "active", rule: "recency < 30"),
+            .init(name: "prospect", rule: "orders_total == 0 && idle < 1d"),
+            .init(name: "active", rule: "recency < 30"),
             .init(name: "lost", rule: nil),
         ])
 
@@ -36,13 +37,15 @@ import Testing
         #expect(overview.object("change").objects("headline").isEmpty)
         let report = try shop.text("/v1/report", ["month": "2026-02"])
         #expect(report.contains("Sales before refunds so far are 48,000.00 USD, the same as in January 2026."))
-        #expect(report.contains("Of 48,000.00 USD in sales, 3,000.00 USD has been refunded, which leaves 45,000.00 USD."))
+        #expect(
+            report.contains("Of 48,000.00 USD in sales, 3,000.00 USD has been refunded, which leaves 45,000.00 USD."))
         #expect(report.contains("so the comparison uses sales before refunds") && !report.contains("+87.5%"))
         let january = try #require(try shop.json("/v1/revenue").objects("months").dropLast().last)
         #expect(["sales", "refunds", "revenue"].map(january.number) == [62_000, 31_000, 31_000])
         #expect(try shop.json("/v1/portraits")["awaits_refunds"] as? Bool == true)
         // November ended 87 days ago.
-        #expect(try shop.json("/v1/overview", ["period": "2025-11"]).object("sales")["awaits_refunds"] as? Bool == false)
+        #expect(
+            try shop.json("/v1/overview", ["period": "2025-11"]).object("sales")["awaits_refunds"] as? Bool == false)
     }
 
     /// Refunds take 109 of 2,600 orders, which is 4.2 %.
@@ -66,7 +69,9 @@ import Testing
     }
 
     @Test func theCustomersAtRiskAddUpToTheTile() throws {
-        let orders = (1...30).map { ("c\($0)", TestShop.regular(3, gap: 20, silence: Int64($0) * 5, amount: Int64($0) * 7)) }
+        let orders = (1...30).map {
+            ("c\($0)", TestShop.regular(3, gap: 20, silence: Int64($0) * 5, amount: Int64($0) * 7))
+        }
         let shop = try TestShop(Dictionary(uniqueKeysWithValues: orders), ladders: [], fit: TestShop.fit)
         let tile = try shop.json("/v1/overview").objects("kpis").first { $0.string("id") == "revenue_at_risk" }
         let list = try shop.json("/v1/customers", ["sort": "-revenue_at_risk", "limit": "30"])
@@ -76,10 +81,13 @@ import Testing
         #expect(total > 0 && list.number("sum") == total && abs(parts.reduce(0, +) - total) < 0.001)
     }
 
-    @Test(arguments: [(0.56, 0.54, true), (0.6, 0.54, false), (0.97, 0.95, false), (0.12, 0.05, false), (0.5, 0.5, true)])
+    @Test(arguments: [
+        (0.56, 0.54, true), (0.6, 0.54, false), (0.97, 0.95, false), (0.12, 0.05, false), (0.5, 0.5, true),
+    ])
     func aWarningMustClearlyBeatChance(precision: Double, baseline: Double, isWeak: Bool) {
         let warning = WarningAccuracy.Warning(
-            name: "late", raised: 100, right: 0, precision: precision, baseline: baseline, isJudged: true, isEstimate: false)
+            name: "late", raised: 100, right: 0, precision: precision, baseline: baseline, isJudged: true,
+            isEstimate: false)
         #expect(warning.isWeak == isWeak)
     }
 }

@@ -37,7 +37,8 @@ extension CustomerReader {
             return nil
         }
         let sale =
-            paid.map { engine.paidRates[$0.rateIndex].toBase(max(0, units), places: engine.rules.currencyExponent) } ?? units
+            paid.map { engine.paidRates[$0.rateIndex].toBase(max(0, units), places: engine.rules.currencyExponent) }
+            ?? units
         guard sale > order.net else { return nil }
         return OrderRefund(
             key: order.key, time: order.time, day: order.day, amount: sale - order.net, isWhole: order.isFullyRefunded)
