@@ -32,10 +32,11 @@ extension CustomerReader {
         var total = RefundTotal(update(.hasReturned).map { RefundTotal.Stated($0) })
         for entry in attached where entry.isRefund { total.add(entry) }
         let paid = attached.first { $0.kind == .paid }
-        let units = (paid?.value ?? order.sum) + total.units
-        if order.flags.contains(.voided), !total.aloneVoids(amount: units, marks: update(.latest)?.flags ?? []) {
-            return nil
-        }
+        let left = paid?.value ?? order.sum
+        let units = left + total.units
+        // A shop ends an order that it has refunded in full as it ends a cancelled one, but also states the refund.
+        let isReturned = left <= 0 || total.aloneVoids(amount: units, marks: update(.latest)?.flags ?? [])
+        if order.flags.contains(.voided) && !isReturned { return nil }
         let sale =
             paid.map { engine.paidRates[$0.rateIndex].toBase(max(0, units), places: engine.rules.currencyExponent) }
             ?? units
