@@ -63,7 +63,8 @@ function headline(response) {
     isChanged = Math.abs(growth) >= 0.0005 && !isNoise && !isWithheld,
     isPerDay = isChanged && dayCount(months[months.indexOf(month) - 1]) !== dayCount(month),
     words = { x: shortMoney(revenue), period, change: pct(Math.abs(growth), 1) };
-  const key = `${isOnSales ? 'refunds' : 'revenue'}.${isPerDay ? 'daily.' : ''}${growth > 0 ? 'rose' : 'fell'}`,
+  const move = `${isPerDay ? 'daily.' : ''}${growth > 0 ? 'rose' : 'fell'}`,
+    key = isOnSales ? `refunds.${move}` : `revenue.${move}`,
     title = isChanged ? t(key, { ...words, x: shortMoney(isOnSales ? sales : revenue) }) : t('overview.revenue', words);
   const lead = [
     response.many_refunds && sales !== null && t('refunds.sum', { ...words, sales: shortMoney(sales), refunds: shortMoney(refunds) }),

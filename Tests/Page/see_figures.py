@@ -196,7 +196,7 @@ def own_the_chinese_headline_names_the_field_first(place: Place) -> None:
     change = {"headline": [{"phrase": "fell"}], "subject": "revenue", "movers": [{"gained": [], "lost": [store]}]}
     change |= {"now": {"revenue": 750}, "before": {"revenue": 1000}}
     draw = """change => Promise.all([import('/shift.js'), import('/ui.js')])
-      .then(([{ shiftSentence }, { h }]) => h('p', {}, shiftSentence(change)).textContent)"""
+      .then(([{ shiftSentence }, { h }]) => h('p', {}, shiftSentence({ change })).textContent)"""
     with Visit(place, "zh-CN") as visit:
         text = visit.open("rules").page.evaluate(draw, change)
         expect(plain(text).endswith("250（25%），其中门店“34280” −200。"), f"the headline is {text!r}")
