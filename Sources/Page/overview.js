@@ -150,7 +150,7 @@ function headline(x) {
   if (value === null) return [t('overview.unknown', { days: periodName(x.period) })];
   const revenue = t('overview.revenue', { x: shortMoney(value), period: duringPeriod(x.period) });
   const verdict = x.filter?.selects_on_behaviour ? t('shift.withheld') : lengthsSentence(x),
-    guests = guestsSentence(x.guests),
+    guests = guestsSentence(x.guests, x.sales?.awaits_refunds),
     awaited = x.sales?.awaits_refunds && t(x.sales.previous === null ? 'refunds.not.compared' : 'refunds.awaited'),
     // The first tile has the revenue. It is repeated only as the start of a sentence on the guests' amount.
     lead = [awaited, verdict, shift && x.guests?.revenue > 0 && revenue, guests].filter(Boolean);

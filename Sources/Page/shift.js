@@ -81,14 +81,15 @@ export const lengthsSentence = ({ change, period, comparison }) =>
     : null;
 
 /**
- * Returns the sentence on the orders that have no customer, or null if there are none.
+ * Returns the sentence on the orders that have no customer, or null if there are none. It compares no revenue that
+ * lacks the latest refunds.
  * @type {(guests: ?{revenue: number, revenue_before: ?number, total: ?number, growth: ?number, per_day: boolean,
- *   statement: ?string}) => ?string}
+ *   statement: ?string}, awaitsRefunds?: boolean) => ?string}
  */
-export function guestsSentence(guests) {
+export function guestsSentence(guests, awaitsRefunds = false) {
   if (!guests?.statement) return null;
   const change = guests.growth === null ? null : growthText(guests.growth, guests.per_day);
-  return t(`guests.${guests.statement}`, {
+  return t(`guests.${awaitsRefunds && guests.statement === 'compared' ? 'amount' : guests.statement}`, {
     x: shortMoney(guests.revenue),
     before: shortMoney(guests.revenue_before),
     total: shortMoney(guests.total),

@@ -95,7 +95,10 @@ struct RetailOverviewTests {
         let report = try shop.text("/v1/report?month=2011-12")
         #expect(report.contains("Did not buy this period"))
         #expect(!report.contains("Won back") && !report.contains("Lapsed"))
-        #expect(report.contains("from guest orders, and") && report.contains("With them, revenue was"))
+        // Refunds take over 5 % of this shop's sales, so revenue is compared only after 60 days.
+        #expect(report.contains("from guest orders, which") && !report.contains("With them, revenue was"))
+        let settled = try shop.text("/v1/report?month=2011-09")
+        #expect(settled.contains("from guest orders, and") && settled.contains("With them, revenue was"))
     }
 }
 #endif

@@ -64,7 +64,9 @@ extension MonthlyReportPage {
     }
 
     private var guestsSentence: String? {
-        guard let guests, let statement = guests.statement else { return nil }
+        guard let guests, var statement = guests.statement else { return nil }
+        // That comparison is one of revenue, which lacks the latest refunds.
+        if statement == .compared && report.awaitsRefunds { statement = .amount }
         let values = [
             "x": guests.revenue.map { words.money(Double($0)) }, "total": guests.total.map { words.money(Double($0)) },
             "before": guests.earlierRevenue.map { words.money(Double($0)) },

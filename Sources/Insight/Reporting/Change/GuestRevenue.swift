@@ -52,10 +52,7 @@ package struct GuestRevenue: Sendable {
             return
         }
         (revenue, total) = (now, daily.revenue(periods.days).map { $0 + now })
-        // The guests' refunds are not known apart from their sales.
-        if let total, isComplete(periods.earlier), !aggregates.days.awaitsRefunds(periods.days),
-            let earlier = daily.revenue(periods.earlier)
-        {
+        if let total, isComplete(periods.earlier), let earlier = daily.revenue(periods.earlier) {
             (earlierRevenue, growth) = (before, periods.growth(total, from: earlier + before))
         }
         statement = growth != nil && (now != 0 || before != 0) ? .compared : now > 0 ? .amount : nil

@@ -14,7 +14,8 @@ extension RevenueChange {
 
     /// Whether little or nothing is left of the change once guests count, as when guests have begun to log in.
     private var isOffsetByGuests: Bool {
-        guard let guests, let withGuests = guests.growth, let now = guests.revenue, let before = guests.earlierRevenue
+        guard let now = guests?.revenue, let before = guests?.earlierRevenue,
+            let withGuests = periods.growth(total.now.revenue + now, from: total.before.revenue + before)
         else { return false }
         let ofGuests = Double(now) - periods.scaled(Double(before))
         let ofCustomers = Double(total.now.revenue) - periods.scaled(Double(total.before.revenue))
