@@ -45,6 +45,11 @@ receive:
         headers = {"Authorization": f"Bearer {PUBLIC_KEY}"}
         return self.send(self.port, "POST", "/app", b"{}", headers).getresponse().status
 
+    def post_seconds_apart(self, *posts):
+        for post in posts:
+            self.assertEqual(post(), 200)
+            self.clock.skip(2)
+
     def kill(self):
         self.process.kill()
         self.process.wait()
@@ -88,9 +93,9 @@ receive:
         self.assertEqual([record.value() for record in self.records("hooks")], [*orders, order(40)])
 
     def test_order_among_topics(self):
-        """The intake reads its inputs by timestamp, but the spool forwards each topic by itself."""
+        """The intake reads its inputs by timestamp, so a backlog must get its timestamps in the order of arrival."""
         kafka.rd_kafka_mock_topic_create(self.cluster, b"calls", 1, 1)
-        self.assertEqual([self.post(body=order(1)), self.click(), self.post(body=order(2))], [200] * 3)
+        self.post_seconds_apart(lambda: self.post(body=order(1)), self.click, lambda: self.post(body=order(2)))
         self.kill()
         self.start()
         self.drain()
