@@ -26,17 +26,12 @@ import Testing
         try run(scenario, in: "trackers", python: Self.python)
     }
 
-    @Test(arguments: ["outage_and_kill", "rejected_record", "full_spool", "foreign_folder"])
+    @Test(arguments: [
+        "outage_and_kill", "order_among_topics", "topic_without_a_leader", "rejected_record", "full_spool",
+        "foreign_folder",
+    ])
     func theSpoolKeepsWebhooksUntilKafkaHasThem(scenario: String) throws {
         try run(scenario, in: "spool", python: Self.python)
-    }
-
-    @Test func theSpoolKeepsTheOrderAmongTopics() throws {
-        try withKnownIssue("each topic is forwarded by itself, so that a missing one holds up no other") {
-            try run("order_among_topics", in: "spool", python: Self.python)
-        } matching: { issue in
-            issue.comments.contains { $0.rawValue.contains("the click is not between the orders") }
-        }
     }
 }
 #endif

@@ -103,6 +103,15 @@ receive:
         first, last, click = (record.timestamp()[1] for record in self.records("hooks") + self.records("calls"))
         self.assertTrue(first < click < last, f"the click is not between the orders: {first}, {click}, {last}")
 
+    def test_topic_without_a_leader(self):
+        kafka.rd_kafka_mock_topic_create(self.cluster, b"calls", 1, 1)
+        kafka.rd_kafka_mock_partition_set_leader(self.cluster, b"calls", 0, -1)
+        self.post_seconds_apart(self.click, lambda: self.post(body=order(1)))
+        self.drain()
+        self.assertEqual(self.post(body=order(2)), 200)
+        self.drain()
+        self.assertEqual(self.metric("spool_records", topic="calls"), 1)
+
     def test_rejected_record(self):
         orders = [order(number) for number in range(3)]
         self.assertEqual([self.post(body=body) for body in orders], [200] * 3)

@@ -32,10 +32,12 @@ final class SpoolForwarder {
     private let logger: Logger
     private var producer: (any ConfirmingSink)?
     private var queues: [Spool.Queue: Progress] = [:]
+    private var order: SpoolOrder
     private var (sweptAt, sweepAt) = (Int64(0), Int64(0))
 
     init(_ spool: Spool, to brokers: any Brokers, _ logger: Logger) {
         (self.spool, self.brokers, self.logger) = (spool, brokers, logger)
+        order = SpoolOrder(brokers)
     }
 
     /// Runs until the thread is stopped. It then waits briefly for the records in flight, so as not to repeat them.
@@ -62,14 +64,19 @@ final class SpoolForwarder {
         if producer?.hasFailed != false && queues.values.allSatisfy(\.inFlight.isEmpty) {
             producer = try brokers.confirmingProducer(timeout: Self.timeout)
         }
-        for (queue, length) in try spool.lengths().sorted(by: { $0.key.isRejected && !$1.key.isRejected }) {
+        let lengths = try spool.lengths()
+        let time = TrustedClock.systemClocks().real
+        if sends {
+            order.update(heads(of: lengths.filter { $1 > 0 && !$0.isRejected }.map(\.key)), time: time, now: now)
+        }
+        for (queue, length) in lengths.sorted(by: { $0.key.isRejected && !$1.key.isRejected }) {
             let progress = queues[queue] ?? Progress()
             queues[queue] = progress
             // A record that was set aside must not share a batch with the topic's others, which would fail with it.
             let isBusy = queues.contains { $0.key.topic == queue.topic && !$0.value.inFlight.isEmpty }
             guard sends, length > 0, !isBusy, now >= progress.notBefore else { continue }
             // A damaged record must not hold up the other topics.
-            do { try startRound(of: queue, progress) } catch {
+            do { try startRound(of: queue, progress, lateBefore: time - 2_000) } catch {
                 progress.notBefore = now + 1_000
                 report(error)
             }
@@ -80,10 +87,19 @@ final class SpoolForwarder {
         }
     }
 
-    private func startRound(of queue: Spool.Queue, _ progress: Progress) throws(TransportFailure) {
-        let records = try spool.head(of: queue, bytes: Self.roundBytes)
+    /// Leaves out a queue whose record is damaged, which `startRound` reports.
+    private func heads(of queues: [Spool.Queue]) -> [SpoolOrder.Head] {
+        if queues.count < 2 { return [] }
+        return queues.compactMap { queue in
+            guard let record = try? spool.head(of: queue, bytes: 1).first else { return nil }
+            return SpoolOrder.Head(topic: queue.topic, offset: record.offset, arrivedAt: record.timestamp ?? 0)
+        }
+    }
+
+    private func startRound(of queue: Spool.Queue, _ progress: Progress, lateBefore: Int64) throws(TransportFailure) {
+        let limit = queue.isRejected ? .max : order.limit(for: queue.topic)
+        let records = try spool.head(of: queue, bytes: Self.roundBytes).prefix { $0.timestamp ?? 0 <= limit }
         progress.inFlight = Array(records.prefix(records.first?.offset ?? 0 < progress.singlyUntil ? 1 : .max))
-        let lateBefore = TrustedClock.systemClocks().real - 2_000
         for record in progress.inFlight {
             // An old timestamp could make the record backfill, or break the topic's limits. A late record therefore
             // has its arrival in a header, from which an erasure takes its cutoff.
