@@ -252,7 +252,7 @@ extension BrokerTests {
             #expect(try customers("orders_total").contains("bo,2"))
         }
 
-        /// The note of the rebuild is on another machine. The restore then marks no replaced input, like those of 0.4.0.
+        /// An earlier release has left its note of the rebuild on another machine.
         @Test(arguments: [false, true]) func aRecountFindsTheOrdersOfAnInputReplacedWithoutATrace(restores: Bool) throws
         {
             // The shop began five days ago, and Ann ordered two days later.
@@ -265,7 +265,8 @@ extension BrokerTests {
             try fixture.cluster.create(fixture.inputs, partitions: 1)
             try send(4, "bo")
             try run("--rebuild")
-            try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-replaced-input"))
+            let tombstone = NewRecord(key: Array("replaced-source".utf8), value: nil)
+            try fixture.producer().send([tombstone], to: fixture.outputs.intake)
             if restores {
                 try rfmd("backup", files.url("saved").path)
                 try rfmd("restore", files.url("saved").path, "--yes")
@@ -295,13 +296,12 @@ extension BrokerTests {
             try fixture.cluster.create(fixture.inputs, partitions: 1)
             try send(4, "bo")
             try run("--rebuild")
-            try FileManager.default.removeItem(at: fixture.folder.url(".\(fixture.group)-replaced-input"))
-            try withKnownIssue("the state does not say from which input an order came") {
-                let refusal = try rfmd("recount", status: 1)
-                #expect(refusal.contains("3 orders that the inputs lack"), "\(refusal)")
-            } matching: { issue in
-                issue.comments.contains { $0.rawValue.contains("deleted: ") }
-            }
+            #expect(
+                try !FileManager.default.contentsOfDirectory(atPath: fixture.folder.url.path).contains {
+                    $0.contains("replaced")
+                })
+            let refusal = try rfmd("recount", status: 1)
+            #expect(refusal.contains("an input was recreated") && !refusal.contains("deleted: "), "\(refusal)")
         }
 
         /// Once `rfm.events` has been trimmed, nothing shows that the former mapping took the order from this input.

@@ -1,31 +1,20 @@
-// Remembers that `--rebuild` has accepted a recreated input. The intake then counts that input's offsets from the
-// beginning, so nothing else tells a later recount that the state holds orders which the input lacks.
+// Releases 0.5.0 and 0.6.0 noted in the snapshot folder that `--rebuild` had accepted a recreated input. The intake now
+// stores that in its topic, where every machine finds it.
 import Glibc
 import Model
 import Settings
 import TextIO
-import Threads
 
-/// A file in the snapshot folder that holds the time of the latest acceptance, until a recount has dealt with it.
+/// A file that holds the time of the latest acceptance, until a recount has dealt with it.
 package struct ReplacedInputNote: Sendable {
-    private let folder: String
     private let path: String
-    private let clock: TrustedClock
 
     package init(_ settings: Settings) {
-        folder = settings.snapshots.folder.value
-        path = "\(folder)/.\(settings.kafka.group.percentEncoded)-replaced-input"
-        clock = TrustedClock(settings)
+        path = "\(settings.snapshots.folder.value)/.\(settings.kafka.group.percentEncoded)-replaced-input"
     }
 
     /// The time in ms, or nil if there is no note.
     package var time: Int64? { Files.contents(of: path).flatMap { Int64($0) } }
-
-    /// A failure is ignored, because a daemon that cannot write to this folder reports that for its snapshots.
-    package func write() {
-        try? ServiceFile.createFolder(folder)
-        try? AtomicFile(path).write { $0.buffer.append(text: String(clock.now())) }
-    }
 
     package func remove() { unlink(path) }
 }

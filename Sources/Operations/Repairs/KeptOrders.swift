@@ -69,7 +69,7 @@ final class KeptOrders {
     }
 
     /// Throws if the backup in `source` has live orders that the inputs lack. Offsets do not always show that an input
-    /// was replaced: neither a restore by 0.4.0 nor a rebuild on another machine leaves a trace of it.
+    /// was replaced: a restore by 0.4.0 left no trace of it, and a rebuild by 0.6.0 only on its own machine.
     ///
     /// A corrected mapping may skip orders on purpose. So only those orders are evidence that were placed and last updated
     /// while rfmd was running, but before `oldestRecord`, the time at which today's inputs begin.

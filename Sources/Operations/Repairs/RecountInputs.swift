@@ -45,10 +45,10 @@ struct RecountInputs {
         let found = SnapshotFolders(configuration.settings).current
         snapshotTime = found?.newest.time
         outlivesInputs = found?.newest.genesis.outlivesInputs == true
-        rebuiltAt = ReplacedInputNote(configuration.settings).time
         let client = configuration.brokers(instance: "recount")
         hasState = try client.ask(client.hasJournal(configuration.outputs)) || found != nil
-        var read = try Self.progress(found, live)
+        var (read, replacedAt) = try Self.progress(found, live)
+        rebuiltAt = replacedAt ?? ReplacedInputNote(configuration.settings).time
         let events = live.outputs.events
         if let mapped = read.removeValue(forKey: events), try Self.endsEarlier(events, than: mapped, live) {
             replaced.append("'\(events)' was lost, so nothing shows that the inputs hold what the state has read")
@@ -103,11 +103,13 @@ struct RecountInputs {
         return read.offsets.enumerated().contains { index, offset in offset > ends.dropFirst(index).first ?? 0 }
     }
 
-    /// Returns how far the shards and the intake have got in the topics of which they have read something.
-    private static func progress(_ found: SnapshotFolders.Found?, _ live: LiveTopics) throws(TextFailure) -> [String:
-        Progress]
+    /// Returns how far the shards and the intake have got in the topics of which they have read something, and when
+    /// the intake last accepted a recreated one.
+    private static func progress(_ found: SnapshotFolders.Found?, _ live: LiveTopics) throws(TextFailure)
+        -> (read: [String: Progress], replacedAt: Int64?)
     {
         var read: [String: Progress] = [:]
+        var replacedAt: Int64?
         if let found {
             let offsets = found.snapshots.newestByShard.map { $0?.offsets ?? [:] }
             for topic in Set(offsets.flatMap(\.keys)) {
@@ -117,9 +119,10 @@ struct RecountInputs {
         try live.forEachRecord(of: live.outputs.intake) { record, _ in
             let state = record.key.flatMap { IntakeStateRecord(key: $0, value: record.value) }
             if case .positions(let source, let offsets) = state { read[source] = (offsets, record.timestamp ?? .max) }
+            if case .replacedSource(let time) = state { replacedAt = time }
         }
         let own = [live.outputs.requests, live.outputs.relay]
-        return read.filter { !own.contains($0.key) && $0.value.offsets.contains { $0 > 0 } }
+        return (read.filter { !own.contains($0.key) && $0.value.offsets.contains { $0 > 0 } }, replacedAt)
     }
 
     /// Reports what each input holds. Throws if records are gone, unless the operator accepts that.

@@ -84,7 +84,7 @@ package final class Service: Sendable {
                 logger.log(.warning, .logSweepFailed, "old records cannot be deleted", [("reason", $0)], id: $0)
             }
         }
-        let log = WorkerLog(logger: logger, replacedInput: ReplacedInputNote(configuration.settings))
+        let log = WorkerLog(logger: logger)
         let copying = SnapshotCopying(configuration, environment.client, storage: storage, clock: clock, observer: log)
         self.copying = copying
         trimmer = JournalTrimmer(

@@ -2,7 +2,6 @@
 // processes a set of shards, and each shard holds one partition's customer state. A shard is recovered by replaying its
 // journal of committed batches, starting from memory, a snapshot or its genesis (the initial empty state).
 import Codec
-import Folders
 import LocalLog
 import Model
 import Telemetry
@@ -11,7 +10,6 @@ import Worker
 
 struct WorkerLog: WorkerObserver {
     let logger: Logger
-    var replacedInput: ReplacedInputNote?
 
     func observe(_ event: WorkerEvent, worker: Int) {
         let workerField = ("worker", worker < 0 ? "intake" : String(worker))
@@ -198,8 +196,6 @@ struct WorkerLog: WorkerObserver {
                 "a merged customer has too many orders: the oldest are rolled up into totals. Check whether several people share an id",
                 [("shard", String(shard))], id: "overfull merge")
         case .sourceLost(let partition, let from, let to, let gap):
-            // Only an input that was recreated, or has lost its newest records, is read again from an earlier offset.
-            if to < from { replacedInput?.write() }
             logger.log(
                 .warning, .intakeRecordsLost, "source records were lost: the intake continues with the remaining ones",
                 [("partition", "\(partition)"), ("from", String(from)), ("to", String(to)), ("gap", gap)],

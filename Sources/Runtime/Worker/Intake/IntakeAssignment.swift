@@ -28,6 +28,8 @@ final class IntakeAssignment {
     private var sourceOffsets: [String: [Int64]] = [:]
     /// The sources whose current offsets have not been written to the state topic yet.
     private var unsavedSources: Set<String> = []
+    /// Whether `--rebuild` has accepted a recreated source, and the state topic does not say so yet.
+    private var hasUnsavedReplacement = false
     /// The read-until time that was last written to the state topic.
     private var readUntil: Int64?
     /// True while the state topic is empty. The first batch then writes the format version and the group.
@@ -235,6 +237,8 @@ final class IntakeAssignment {
             ports.observer.observe(
                 .sourceLost(partition, from: position, to: range.first, gap: gap), worker: IntakeAssignment.workerNumber
             )
+            // Only a source that was recreated, or has lost its newest records, is read again from an earlier offset.
+            if range.first < position { hasUnsavedReplacement = true }
             return range.first
         }
         if let replacement { throw .refused("\(replacement). \(gap)", .source) }
@@ -353,6 +357,7 @@ final class IntakeAssignment {
                 offsets: inputsToCommit.map { ($0.partition, $0.nextOffset) }, membership: membership)
         }
         batch.stateRecords += unsavedSources.sorted().map { .positions(source: $0, sourceOffsets[$0] ?? []) }
+        if exchange(&hasUnsavedReplacement, with: false) { batch.stateRecords.append(.replacedSource(now.knownTime)) }
         batch.stateRecords += records.finishBatch(release: member.source.release)
         unsavedSources = []
         if !hasStoredPartitioner && !batch.events.isEmpty {

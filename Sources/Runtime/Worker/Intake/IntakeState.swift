@@ -37,6 +37,9 @@ package enum IntakeStateRecord: Equatable {
     /// A marker that at least one customer has been erased. It lets the intake detect that the topic of erased ids has
     /// lost its records.
     case hasErased
+    /// The time, in ms, at which `--rebuild` last accepted a recreated source. Its offsets have started anew, so nothing
+    /// else tells a recount that the state holds orders which the source lacks.
+    case replacedSource(Int64?)
     /// A record of the `SourceWatch`.
     case watch(key: String, String)
 
@@ -62,6 +65,7 @@ package enum IntakeStateRecord: Equatable {
         case .alias(let key, _): Array("alias/\(key)".utf8)
         case .addresses(let key, _): Array("addresses/\(key)".utf8)
         case .hasErased: Array("erased".utf8)
+        case .replacedSource: Array("replaced-source".utf8)
         case .watch(let key, _): Array("watch/\(key)".utf8)
         }
     }
@@ -107,6 +111,7 @@ package enum IntakeStateRecord: Equatable {
             }
         case .addresses(_, let entry): entry.map { Array($0.fields.joined(separator: [Self.separator])) }
         case .hasErased: Array("1".utf8)
+        case .replacedSource(let time): time.map { Array(String($0).utf8) }
         }
     }
 
@@ -174,6 +179,10 @@ package enum IntakeStateRecord: Equatable {
             self = .owner(
                 source: IntakeStateRecord.unescaped(String(decoding: rest[..<slash], as: UTF8.self)),
                 order: Array(rest[(slash + 1)...]), customer: parts.first, updatedAt: number(at: 1))
+            return
+        }
+        if key.elementsEqual("replaced-source".utf8) {
+            self = .replacedSource(number(at: 0))
             return
         }
         guard let value else { return nil }
@@ -274,6 +283,7 @@ struct IntakeState {
                 case .alias(let key, let alias): state.aliases[key] = alias
                 case .addresses(let key, let entry): state.book[key] = entry
                 case .hasErased: state.hasErased = true
+                case .replacedSource: break
                 case .watch(let key, let value): state.watchRecords[key] = value
                 }
             }
