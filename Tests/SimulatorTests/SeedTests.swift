@@ -190,12 +190,7 @@ import Testing
     /// Seconds after the first start, a machine whose clock is an hour behind announces an order. A fit follows.
     @Test func aFitIsAnnouncedAlthoughAClockWasBehindTheFirstStart() {
         let outcome = Simulation.run(1_120_003_832)
-        withKnownIssue("while a shard's clock is before emit_from, its timers and versions count as backfill") {
-            #expect(outcome.passed, "\(outcome.violations)")
-        } when: {
-            outcome.violations.count == 1
-                && outcome.violations[0].hasPrefix("a broken chain, as ladder worth was 'top' and not 'safe'")
-        }
+        #expect(outcome.passed, "\(outcome.violations)")
     }
 
     /// A fault or code path that never occurs in a run is not tested, so check that each one occurs.

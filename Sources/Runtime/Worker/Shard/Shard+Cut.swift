@@ -21,7 +21,8 @@ extension Shard {
         let isAtEnd = inputs.indices.allSatisfy { inputs[$0].bufferedCount == taken[$0] && caughtUpTimes[$0] != nil }
         // In event-time mode, only records advance the clock.
         if isAtEnd && applier.version.clockMode == .wall { caughtUpAt = caughtUpTimes.compactMap { $0 }.min() }
-        var slice = Slice(version: versionDigest, wallTime: wallTime, caughtUpAt: caughtUpAt, ranges: ranges)
+        var slice = Slice(
+            version: versionDigest, wallTime: timeOfRecords(at: wallTime), caughtUpAt: caughtUpAt, ranges: ranges)
         if isAtEnd, let gapEnd = engine.gapEnd ?? engine.importCheckTime {
             slice.hasReadGap = caughtUpTimes.allSatisfy { $0 ?? .min >= gapEnd }
         }
@@ -29,6 +30,14 @@ extension Shard {
         if slice.hasReadGap || taken.contains(where: { $0 > 0 }) { return slice }
         guard let clock = engine.clock else { return nil }
         return engine.hasDue(at: max(clock, slice.caughtUpAt ?? clock)) ? slice : nil
+    }
+
+    /// Returns the time at which records are applied, which is not before the first start even if this machine's clock is
+    /// behind. A live order would otherwise be announced while later timers and rules still count as backfill.
+    private func timeOfRecords(at wallTime: Int64) -> Int64 {
+        let start = min(genesis.emitFrom, genesis.createdAt)
+        // Beyond the tolerance, it may as well be the clock of the first start that was wrong.
+        return start > wallTime + RecordApplier.clockTolerance ? wallTime : max(wallTime, start)
     }
 
     /// True if an input's next offset has not moved past the transaction markers that were fetched after its last
