@@ -150,7 +150,8 @@ extension Engine {
         #expect(try engine.holds(#"orders(30d, category == "lamp" && category == "tea") == 1"#))
         Event(.order, "a", at: 0, ["category=vase"]).apply(to: engine)
         #expect(try engine.holds(#"orders(30d, category == "vase" && category != "tea" && has(coupon)) == 1"#))
-        Event(.purchase, "d", at: 500 * day).apply(to: engine)
+        // The refunded order is kept for `ordered_since` until there is a later one.
+        for id in ["d", "e"] { Event(.purchase, id, at: 500 * day).apply(to: engine) }
         #expect(engine.portraits.size == 0)
     }
 
