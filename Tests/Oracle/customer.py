@@ -269,6 +269,11 @@ class Customer:
         """Returns when the latest order that was ever paid was placed, or None."""
         return max((o.time for o in [*self.orders.values(), *self.left] if not o.has_failed), default=None)
 
+    def paid_last_for(self, order):
+        """Returns whether only an order that no longer counts shows when the customer last paid."""
+        counted = [each.time for each in [*self.orders.values(), *self.left] if each.counts]
+        return order.time == self.last_paid() and order.time not in counted
+
 
 class Facts:
     """Every feature of one customer at one instant: what the rules read."""

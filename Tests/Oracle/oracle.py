@@ -168,6 +168,8 @@ class Oracle:
     def _forget(self, customer):
         """At the clock: 400 days after an order was placed and read last only what it came to is kept; refunds wait as long."""
         for order_id in [i for i, o in customer.orders.items() if not self._is_known(max(o.time, o.read))]:
+            if self.config.given.get("actions") and customer.paid_last_for(customer.orders[order_id]):
+                continue
             order = customer.orders.pop(order_id)
             if order.counts:
                 customer.left.append(order)

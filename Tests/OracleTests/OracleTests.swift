@@ -68,10 +68,9 @@ struct OracleTests {
     }
     #endif
 
-    /// The next test runs seed 79.
     @Test(
         "generated portraits and tags, with no contact details in the output",
-        arguments: TestMode.choose(quick: [1...2], short: [1...12], long: [1...78, 80...120]))
+        arguments: TestMode.choose(quick: [1...2], short: [1...12], long: [1...120]))
     func randomPortraits(seeds: ClosedRange<Int>) throws {
         let arguments = ["--seed", "\(seeds.lowerBound)", "--seeds", "\(seeds.count)"]
         let run = try compare(arguments, script: "compare_portraits.py")
@@ -81,11 +80,7 @@ struct OracleTests {
     @Test("ordered_since still holds 400 days after the order was refunded")
     func orderedSinceOutlastsARefundedOrder() throws {
         let run = try compare(["--seed", "79"], script: "compare_portraits.py")
-        withKnownIssue("a click's time is kept for good, but a fully refunded order expires without a trace") {
-            #expect(run.status == 0, "\(run.errorText)")
-        } matching: { _ in
-            run.errorText.contains(/rfmd .*tag\.left.*"c2".*"decided_at": "2025-03-01T.*"tag": "by_ordered_since"/)
-        }
+        #expect(run.status == 0, "\(run.errorText)")
     }
 
     #if SLOW_TESTS

@@ -29,6 +29,9 @@ extension Engine {
         }
 
         @inline(__always) var isWindowsOnly: Bool { cutoff == .max }
+
+        /// False if entries are removed early, for lack of room.
+        @inline(__always) var isFull: Bool { lastDayBeforeWindow == .max }
     }
 
     /// Returns the horizon to apply now, which depends on how much of the memory budget is left.
@@ -101,7 +104,7 @@ extension Engine {
                 index += 1
                 continue
             }
-            if horizon.isExpired(entry) {
+            if horizon.isExpired(entry) && !(horizon.isFull && showsLastPayment(entry, ordinal, row)) {
                 if entry.kind == .order && !entry.isFullyRefunded {
                     if !didRollUp { dayScratch.removeAll() }
                     didRollUp = true
@@ -121,6 +124,15 @@ extension Engine {
         if didRemoveOrderOrRefund && row.pointee.contents.contains(.otherEntries) { pruneOrphans(row) }
         if didRemoveOrderOrRefund && ordinal < portraits.ordinalLimit { pruneOrderValues(ordinal, row) }
         if row.pointee.entryCount > 0 { store.summary(of: row)?.earliest = earliest }
+    }
+
+    /// Returns true for a cancelled or fully refunded order that is the customer's latest. It would expire without a trace,
+    /// whereas the time of a click is kept for good, so `ordered_since` would become false again.
+    private func showsLastPayment(_ entry: Entry, _ ordinal: Int, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+        guard entry.kind == .order, entry.isFullyRefunded, rules.edition >= .fifth, !rules.schema.actions.isEmpty
+        else { return false }
+        let counted = lastCountedOrder(ordinal)
+        return entry.time > counted && entry.time == uncountedOrders(row, after: counted).lastPaid
     }
 
     /// Removes the entries that are attached to an order that no longer exists.
