@@ -213,12 +213,14 @@ extension SourceWatch {
         // Somebody signs up every six days.
         let signUps = (0..<21).map { time("2026-01-05T12:00") + $0 * 6 * day }
         watch.deliver((runs + signUps).sorted(), from: "tracker")
-        let announcements = watch.takeAnnouncements()
-        withKnownIssue("in a source's first weeks, its billing run looks like a weekly one") {
-            #expect(announcements == [])
-        } matching: { _ in
-            announcements.allSatisfy { $0.contains(" 2026-01-") }
-        }
+        #expect(watch.takeAnnouncements() == [])
+    }
+
+    @Test func aNewShopsOneBusyDayIsARhythm() {
+        let watch = makeWatch()
+        watch.deliver((0..<60).map { time("2026-01-05T09:00") + $0 * 10 * minute } + [time("2026-01-11T12:00")])
+        #expect(watch.problems(at: time("2026-01-12T11:00")) == [])
+        #expect(watch.problems(at: time("2026-01-12T12:00")) == ["orders of shop"])
     }
 
     @Test func missingClicksAreAProblemButHoldNothing() {

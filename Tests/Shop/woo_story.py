@@ -62,10 +62,11 @@ class Story:
                 # At this hour, nobody's silence reaches a whole number of days during the story.
                 sale = shop.add_past_sale(person, at("22:00") - age * DAY + chance.randrange(HOUR), total=total + 5_00)
                 sale.refunded = chance.choice([0] * 20 + [sale.total, sale.total // 3])
-        # Last Tuesday morning, the shop sold every ten minutes. These buyers are far from a win-back whatever happens.
+        # Last Tuesday, the shop sold every ten minutes. These buyers are far from a win-back whatever happens.
         self.recent = [shop.person("bought last week", "guest" if n % 3 == 0 else "account") for n in range(30)]
         for index, person in enumerate(self.recent):
-            shop.add_past_sale(person, at("07:00") - 7 * DAY + index * 600)
+            for start in "07:00", "14:00":
+                shop.add_past_sale(person, at(start) - 7 * DAY + index * 600)
         self.subscribers = [shop.person("subscribes", "subscriber") for _ in range(3)] + self.recent[:3]
         for person in self.subscribers:
             shop.add_past_sale(person, at("03:00") - 28 * DAY, "subscription")
@@ -168,7 +169,8 @@ class Story:
         self.return_in_time(self.early)
         # The shop marks last week's orders as shipped. That gives its webhooks a rhythm.
         for person in recent:
-            shop.report_order(person, person.orders[0])
+            for sale in person.orders[:2]:
+                shop.report_order(person, sale)
         for cast in self.early, self.late, self.evening:
             shop.unsubscribe(cast["unsubscribes"])
             shop.unsubscribe(cast["guest unsubscribes"])

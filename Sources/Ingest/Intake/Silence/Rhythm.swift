@@ -16,6 +16,8 @@ package struct Rhythm: Equatable, Sendable {
     private static let gapFactor: Int64 = 3
     /// A source has no rhythm until its arrivals span four days, so that a test or a single billing run makes none.
     private static let minSpan = 4 * slotsPerWeek / 7
+    /// Arrivals within six hours may be one billing run.
+    private static let runSlots: Int64 = 72
 
     /// The time of the latest arrival, in ms.
     package private(set) var latest: Int64?
@@ -63,6 +65,9 @@ package struct Rhythm: Equatable, Sendable {
         let byGaps = span < 2 * Rhythm.slotsPerWeek ? nil : max(earliest, last + Rhythm.gapFactor * longestGap + 1)
         // One that bills once a fortnight has no weekly rhythm.
         if 2 * gaps.filter({ $0 > Rhythm.slotsPerWeek }).reduce(0, +) >= span { return byGaps }
+        // A single run does not show whether it comes every week or every month.
+        let isOneRun = zip(slots.dropFirst(slots.count * 3 / 4), slots).contains { $0 - $1 < Rhythm.runSlots }
+        if byGaps == nil && isOneRun { return nil }
         // Each week, repeated, predicts when the last of the missed slots would have passed. More than half must agree.
         let predictions = typicalWeeks(before: last).map { offsets in
             let (repeats, index) = (Rhythm.missedSlots - 1).quotientAndRemainder(dividingBy: offsets.count)
