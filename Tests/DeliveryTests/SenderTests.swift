@@ -141,6 +141,19 @@ private func parsedEvent(id: String = "1", type: String = "rfm.tier.changed.v1",
         #expect(simulation.pauses == 0)
     }
 
+    @Test func threeRequestsInDoubtInARowMakeADestinationFail() throws {
+        let simulation = try SenderSimulation(kind: .slack)
+        func send(_ number: Int) throws -> Pause? {
+            try simulation.add(number..<number + 1, customers: 1)
+            try simulation.run(for: 600_000)
+            return simulation.sender?.pause
+        }
+        simulation.respond = { _ in (.unanswered("timeout"), 10) }
+        #expect(try (0..<3).map(send) == [nil, nil, .failing("timeout")])
+        simulation.respond = { _ in (.response(WebPool.Response(status: 200, body: Array("ok".utf8))), 10) }
+        #expect(try send(3) == nil)
+    }
+
     @Test func aGatewaysRetryAfterIsHonoured() throws {
         let simulation = try SenderSimulation()
         simulation.respond = { _ in (status(502, retryAfter: 600_000), 10) }

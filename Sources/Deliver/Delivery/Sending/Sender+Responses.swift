@@ -59,6 +59,7 @@ extension Sender {
                 outcomes.append((claim, refused[index].map { .refused($0) } ?? .done))
             }
             if let reason = refused.values.first { report(.refused(count: refused.count, reason: reason)) }
+            failing.didSucceed()
             batchLimit = min(2 * batchLimit, traits.batchSize)
             // The next digest follows at once if the queue was full, because more events are then waiting in Kafka. The
             // same applies if some actions did not fit in this digest.
@@ -81,6 +82,7 @@ extension Sender {
             if isChat { try queue.set(lastDigest, to: now()) }
         case .unknown(let reason) where claims[0].state == .sending:
             settleAll { _ in .inDoubt(reason) }
+            failing.addDoubt(reason: reason, now: now())
             report(.inDoubt(count: claims.count, reason: reason))
             if isChat { try queue.set(lastDigest, to: now()) }
         case .unavailable(let reason), .unknown(let reason):
