@@ -11,6 +11,7 @@ two files for a test of the daemon to the folder: the Kafka timestamp of each li
 import argparse
 import json
 import os
+import re
 import sys
 import tempfile
 from collections import Counter
@@ -74,7 +75,7 @@ def compare(workload: IdentityWorkload, oracle: IdentityOracle, folder: str) -> 
     document.update({key: workload.given[key] for key in keys if workload.given.get(key)})
     Path(case.config).write_text(json.dumps(document, indent=1, ensure_ascii=False), encoding="utf-8")
     run = case.replay(workload.until[-1], "--state", state, case.events)
-    if CONTACT_MARK.encode() in run.stdout + run.stderr:
+    if CONTACT_MARK.encode() in without_ids(run.stdout, oracle) + run.stderr:
         raise Difference("the output contains a contact")
     reports = [json.loads(line) for line in run.stderr.splitlines()]
     rejected = {(report["line"], report["reason"]) for report in reports if "line" in report}
@@ -86,6 +87,13 @@ def compare(workload: IdentityWorkload, oracle: IdentityOracle, folder: str) -> 
     check_trials(events)
     compare_states(oracle.state_lines(), state.read_bytes().splitlines())
     return [] if workload.for_daemon else case.compare_profiles(oracle)
+
+
+def without_ids(output: bytes, oracle: IdentityOracle) -> bytes:
+    """Removes the members that name a customer whom the oracle expects, because a guest's id is their address."""
+    ids = {decision[key].encode() for decision in oracle.decisions for key in ("customer_id", "into") if key in decision}
+    return re.sub(rb'"(?:subject|partitionkey|customer_id|into)":"([^"]*)"',
+                  lambda member: b"" if member[1] in ids else member[0], output)
 
 
 def in_fixed_order(events: list[dict]) -> list[dict]:
