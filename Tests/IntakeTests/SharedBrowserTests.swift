@@ -112,24 +112,33 @@ import Worker
             member: #""customer_id":"7","also":["tablet"]"#, guest: #""customer_id":"tablet","anonymous":true"#)
     }
 
-    @Test func aPlainNativeInputKeepsGuestsApartToo() throws {
-        func purchase(_ name: String, _ ids: String) -> S.Record {
-            let json = """
-                {\(ids),"type":"purchase","event_id":"\(name)","order_id":"\(name)","amount":"5",\
-                "occurred_at":"\(S.time(0))","attributes":{"email":"\(name)@example.org"}}
-                """
-            return S.Record(topic: "web", json: json)
-        }
+    private func native(_ type: String, _ id: String, _ members: String, address: String? = nil) -> S.Record {
+        let attributes = address.map { #","attributes":{"email":"\#($0)@example.org"}"# } ?? ""
+        let json = #"{"type":"\#(type)","event_id":"\#(id)",\#(members),"occurred_at":"\#(S.time(0))"\#(attributes)}"#
+        return S.Record(topic: "web", json: json)
+    }
+
+    private static let inTablet = #""customer_id":"tablet","anonymous":true"#
+
+    @Test(arguments: settings) func aPlainNativeInputKeepsGuestsApartToo(settings: String) throws {
         let records = [
-            purchase("ann", #""customer_id":"7","also":["tablet"]"#),
-            purchase("bea", #""customer_id":"tablet","anonymous":true"#),
+            native("purchase", "a1", #""customer_id":"7","also":["tablet"],"amount":"5""#, address: "ann"),
+            native("purchase", "a2", #"\#(Self.inTablet),"amount":"10""#, address: "ann"),
+            native("purchase", "b1", #"\#(Self.inTablet),"amount":"20""#, address: "bea"),
+            native("refund", "r1", #"\#(Self.inTablet),"order_id":"b1","amount":"1""#),
         ]
-        let customers = try S(inputs: ["{ topic: web, format: native }"]).replay([records])[0].customers
-        withKnownIssue("only a tracker's input notes the addresses that tell a guest from the browser's owner") {
-            #expect(customers == ["7 1 500", "bea@example.org 1 500"])
-        } matching: { _ in
-            customers == ["7 2 1000"]
-        }
+        let login = native("click", "l1", #""customer_id":"8","also":["phone"]"#, address: "bea")
+        let results = try S(settings: settings, inputs: ["{ topic: web, format: native }"])
+            .replay([records, records + [login]])
+        #expect(results.map(\.customers) == [["7 2 1500", "bea@example.org 1 1900"], ["7 2 1500", "8 1 1900"]])
+    }
+
+    @Test func aNativeOrderStaysWithAnAccountWhoseAddressIsUnknown() throws {
+        let records = [
+            native("purchase", "a1", #""customer_id":"7","also":["tablet"],"amount":"5""#),
+            native("purchase", "a2", #"\#(Self.inTablet),"amount":"10""#, address: "ann"),
+        ]
+        #expect(try S(inputs: ["{ topic: web, format: native }"]).replay([records])[0].customers == ["7 2 1500"])
     }
 
     @Test func aRecountAfterTheMembersErasureKeepsOnlyTheGuestsOrders() throws {

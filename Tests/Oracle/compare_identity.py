@@ -21,8 +21,8 @@ from pathlib import Path
 from compare import Case, Difference, by_customer
 from compare_playbooks import check_trials, comparable
 from compare_portraits import compare_states
-from consent_oracle import ConsentOracle
 from events import instant
+from guest_oracle import GuestOracle
 from identity_oracle import ERASED, MERGE, MERGED, IdentityOracle
 from playbook_oracle import SKIPPED, WITHDRAWN
 from profiles import with_profiles
@@ -39,7 +39,7 @@ REQUIRED_CASES = [
     "warning resolved by a merge", "warning that stays open without an event",
     "no trigger: merge", "rfm.downgrade.withdrawn.v1: merge", f"{WITHDRAWN}: merged",
     f"{SKIPPED}: merged", f"{WITHDRAWN}: erased",
-    "link of a customer without orders", "update without a time",
+    "order of a guest in an account's browser", "link of a customer without orders", "update without a time",
     "moved order", "stale update for another owner", "moved order that returns by a merge",
     "erasure of a customer", "erasure of an unknown id", "erasure of an erased id", "erasure with aliases",
     "erases_alias", "someone else's alias is spared", "dropped before the cutoff", "dropped after the cutoff",
@@ -60,7 +60,7 @@ REQUIRED_CASES = [
 
 
 def run_oracle(workload: IdentityWorkload) -> IdentityOracle:
-    oracle = with_profiles(ConsentOracle)(workload.given)
+    oracle = with_profiles(GuestOracle)(workload.given)
     for number, line in enumerate(workload.lines, 1):
         oracle.apply(oracle.read(line), number)
     oracle.advance_all(instant(workload.until[-1]))

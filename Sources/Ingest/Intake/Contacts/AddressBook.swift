@@ -11,11 +11,11 @@ package struct AddressBook: Sendable {
         package var isAccount: Bool
         /// True if the id has given an address in an anonymous call.
         package var isBrowser = false
-        /// True if the id is an address that a tracker's anonymous order has counted for.
+        /// True if the id is an address that an anonymous order has counted for.
         package var isGuest = false
         /// True if the id is an address that has subscribed in somebody else's browser.
         var isSubscriber = false
-        /// The digests of the addresses in a tracker's calls that were signed in as this id, the newest last.
+        /// The digests of the addresses in a tracker's calls and in logins that were signed in as this id, the newest last.
         package var logins: [Digest] = []
         /// After a recount, the digests of the addresses that the deleted imports had linked to this id.
         package var imported: [Digest] = []

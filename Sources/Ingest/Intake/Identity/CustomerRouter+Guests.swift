@@ -46,7 +46,7 @@ extension CustomerRouter {
         case .guest:
             entry.isGuest = true
             if erasure != nil { decline(digest.salted(with: caller.namedID), nil) }
-        case .account:
+        case .account, .member:
             if entry.logins.contains(digest) { return }
             entry.logins = entry.logins.suffix(AddressBook.addressesPerID - 1) + [digest]
         }
@@ -103,7 +103,8 @@ extension CustomerRouter {
     /// Forgets what strangers gave as their address in an account's browser. The account must have signed in with an
     /// address, because otherwise it may have taken the browser's as its contact, whose refusals must still reach it.
     func forgetStrangers(in browser: [UInt8], _ event: RecordMapper.Event) {
-        guard let caller = event.caller, var entry = book[browser], entry.isBrowser, !entry.addresses.isEmpty,
+        guard let caller = event.caller, caller.kind != .member, var entry = book[browser], entry.isBrowser,
+            !entry.addresses.isEmpty,
             book[caller.id]?.logins.isEmpty == false, aliases.survivor(of: browser) == aliases.survivor(of: caller.id)
         else { return }
         let own = ownAddresses(of: caller.id)

@@ -1,14 +1,16 @@
-// Decides whose order a tracker reports from a browser in which nobody is signed in
+// Decides whose order an input reports from a browser in which nobody is signed in
 // (docs/development/details/identity.md, "Orders of guests"). If the order has an email address, that address is the
 // customer if rfmd knows it, or if the browser is somebody else's.
 import Codec
 import Model
 
-/// The person who has made a tracker's call.
+/// The person who has made a call, such as a tracker's.
 struct Caller {
     enum Kind {
         /// The caller is signed in.
         case account
+        /// The caller links a browser in an input that is no tracker. That only notes their address.
+        case member
         /// The caller is not signed in, and the call concerns no order.
         case visitor
         /// The caller orders under the browser's anonymous id.
@@ -56,9 +58,9 @@ struct EarlierCalls {
 }
 
 extension RecordMapper {
-    /// Returns nil if the current item is no tracker's call, or says nothing about who uses the browser.
+    /// Returns nil if the current item says nothing about who uses the browser.
     func findCaller(_ rule: MappingRule, _ order: Range<Int>?) -> Caller? {
-        guard mapping.isTracker, !view.record.isLimitedToClicks, let router, let marks = rule.anonymousCaller,
+        guard !view.record.isLimitedToClicks, let router, let marks = rule.anonymousCaller,
             let named = try? fields.identifier(rule, .customerID)
         else { return nil }
         let id = Array(fields.bytes(named))
@@ -77,21 +79,27 @@ extension RecordMapper {
             }
             if !isSignedIn && address != buyer { return nil }
         }
+        if isSignedIn && !mapping.isTracker {
+            let linksBrowser = fields.customerIDs(rule.also, rule).contains { $0.plainAddress == nil }
+            guard let inTraits, linksBrowser, id.plainAddress == nil, !router.isStaff(id) else { return nil }
+            return Caller(kind: .member, namedID: id, address: inTraits)
+        }
         if isSignedIn {
             // An account may order for somebody else, so the checkout's address only stands in for an unknown one.
             let standIn = atCheckout != nil && router.ownAddresses(of: id).isEmpty ? atCheckout : nil
             return router.isStaff(id) ? nil : Caller(kind: .account, namedID: id, address: inTraits ?? standIn)
         }
         guard let address else { return nil }
+        if !mapping.isTracker && (rule.kind != .purchase && rule.kind != .order || router.isStaff(id)) { return nil }
         if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
-        let isBrowserFree = isFree(id, for: address, router)
+        let isBrowserFree = mapping.isTracker && isFree(id, for: address, router)
         if isGuest(address, in: id, isFree: isBrowserFree, rule, router) {
             return Caller(
                 kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address,
                 takesBrowser: rule.kind != .refund && router.erased[id] == nil && isBrowserFree,
                 isKnownByCheckout: inTraits != address)
         }
-        if rule.kind == .refund { return nil }
+        if rule.kind == .refund || !mapping.isTracker { return nil }
         // Traits with another address keep it, so that their consent is not taken for the buyer's.
         return Caller(kind: .buyer, namedID: id, address: address, isKnownByCheckout: inTraits == nil)
     }
@@ -102,7 +110,7 @@ extension RecordMapper {
         event.caller = caller
         earlierCalls?.add(caller, in: event.also)
         if caller.kind == .guest { event.sale?.hasWeakBuyer = true }
-        if caller.kind != .account, event.kind == .purchase, let order {
+        if caller.kind == .buyer || caller.kind == .guest, event.kind == .purchase, let order {
             newOwners.append(NewOwner(order: order, customer: customer, isProvisional: false))
         }
     }
@@ -126,6 +134,11 @@ extension RecordMapper {
             router.drops(erasure, at: time, isOrder: true)
         {
             return false
+        }
+        // Any other input names its customers itself, and is overruled only if the account is known by other addresses.
+        if !mapping.isTracker {
+            let known = router.aliases[browser] == nil ? [] : router.ownAddresses(of: browser)
+            return !known.isEmpty && !known.contains(Digest(of: address))
         }
         if isFree { return isKnown(address, router) }
         return addressesOfHolder(of: browser, router)?.contains(Digest(of: address).salted(with: browser)) == false

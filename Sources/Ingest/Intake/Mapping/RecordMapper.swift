@@ -421,7 +421,8 @@ package final class RecordMapper {
         event.sale = saleReport(
             rule, order, customer, amounts, status: status, eventID: eventID, occurredAt: occurredAt,
             updatedAt: updatedAt)
-        if let caller { attach(caller, to: &event, order, customer) }
+        // Without an order id, a refund names the purchase by its event id.
+        if let caller { attach(caller, to: &event, order ?? (try? fields.identifier(rule, .eventID)), customer) }
         let describesGuest = caller?.kind == .guest && caller?.ownsTraits == true
         let hasPortrait = status != "pending" && (!isOverruled || describesGuest)
         if let order, let former = latest?.former {
