@@ -72,6 +72,7 @@ nav:
       - operate/failed-start.md
       - operate/recover.md
       - operate/upgrade.md
+      - operate/upgrade-older.md
       - operate/secure.md
       - operate/size.md
       - operate/move.md

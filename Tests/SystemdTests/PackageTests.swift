@@ -14,7 +14,7 @@ import Testing
         let versions = try Repository.text("debian/changelog").matches(of: #/(?m)^rfmd \(([^)]+)\) /#).map(\.1)
         let numbers = versions.map { $0.split(separator: ".").compactMap { Int($0) } }
         #expect(numbers.count > 2 && zip(numbers, numbers.dropFirst()).allSatisfy { $1.lexicographicallyPrecedes($0) })
-        let guide = try Repository.text("docs/operate/upgrade.md")
+        let guide = try ["upgrade", "upgrade-older"].map { try Repository.text("docs/operate/\($0).md") }.joined()
         for version in versions {
             #expect(guide.contains("\n| \(version) |"), "the upgrade guide does not list \(version)")
         }
