@@ -72,6 +72,8 @@ extension BrokerTests {
                 try body()
             }
             try drain()
+            // A catch-up ends only some time after its last record.
+            try wait(for: "the catch-up", context: daemon.status) { daemon.status.contains(" 1 shard, ") }
             if kills { try daemon.kill9() } else { try daemon.stop() }
             return daemon.log
         }
