@@ -91,7 +91,7 @@ def compare(workload: IdentityWorkload, oracle: IdentityOracle, folder: str) -> 
 
 def without_ids(output: bytes, oracle: IdentityOracle) -> bytes:
     """Removes the members that name a customer whom the oracle expects, because a guest's id is their address."""
-    ids = {decision[key].encode() for decision in oracle.decisions for key in ("customer_id", "into") if key in decision}
+    ids = {event[key].encode() for event in oracle.decisions for key in ("customer_id", "into") if key in event}
     return re.sub(rb'"(?:subject|partitionkey|customer_id|into)":"([^"]*)"',
                   lambda member: b"" if member[1] in ids else member[0], output)
 
