@@ -15,6 +15,8 @@ class GuestOracle(ConsentOracle):
         super().__init__(given)
         # For each id, the addresses with which it has linked a browser.
         self.logins: dict[str, list[str]] = defaultdict(list)
+        # The ids that have given an address which is not among their own ids.
+        self.givers: set[str] = set()
         # The ids that have given their addresses anonymously, so that these may be a stranger's.
         self.browsers: set[str] = set()
         self.guests: set[str] = set()
@@ -92,8 +94,13 @@ class GuestOracle(ConsentOracle):
     def _learn_addresses(self, event: Event) -> None:
         super()._learn_addresses(event)
         person = event.customer_id
+        if self.people.is_staff(event.named_id):
+            return
+        if any(self.people.survivor(address) != person for address in self._given_by(event)):
+            self.givers.add(person)
         is_account = person in self.people.accounts and not self.people.links_accounts
-        if event.call and not event.is_guest and self.addresses.get(person) and not is_account:
+        has_given = person in self.givers or self.logins.get(person)
+        if event.call and event.kind != "feedback" and has_given and not event.is_guest and not is_account:
             self.browsers.add(person)
 
     def _erase_person(self, survivor: str, cutoff: int) -> None:
@@ -101,5 +108,6 @@ class GuestOracle(ConsentOracle):
         super()._erase_person(survivor, cutoff)
         for name in names:
             self.logins.pop(name, None)
+        self.givers -= set(names)
         self.browsers -= set(names)
         self.guests -= set(names)
