@@ -229,6 +229,20 @@ private func update(_ customer: String, _ amount: Int64, at day: Int64, isGone: 
         #expect(try new.restored(rules: new.rules).size == new.size)
     }
 
+    /// A pull writes its history as backfill, and then once more live. The history's link may still be under way then.
+    @Test(arguments: [(Edition.fifth, 100, 0), (.fifth, 90, 1), (.fourth, 100, 1)] as [(Edition, Int64, Int)])
+    func aLiveRepeatLeavesAMergeOfBackfillQuiet(edition: Edition, amount: Int64, changes: Int) throws {
+        let engine = try Merging.engine(rules: Merging.rules(edition: edition))
+        Array("b".utf8).withUnsafeBytes { engine.suspend($0, at: nil, mute: .backfill) }
+        var history = update("b", 100, at: 1)
+        (history.mute, history.isBackfill) = (.backfill, true)
+        history.apply(to: engine)
+        #expect(update("b", amount, at: 2).apply(to: engine) == .accepted)
+        engine.join("b", [])
+        #expect(try engine.summaries().count == changes)
+        #expect(engine.totals() == [1, amount])
+    }
+
     @Test func aDamagedStateNeverCrashesAndEndsTheSuspension() throws {
         let events = [
             buy("a", "p", rate: Merging.dollar), line("a", "1", 5), Merging.event(.click, "a", "k", nil),

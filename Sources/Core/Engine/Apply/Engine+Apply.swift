@@ -82,7 +82,11 @@ extension Engine {
         }
         let changesPortrait = !input.portrait.isEmpty && applyPortrait(input, outcome, ordinal, row, at: now)
         if outcome != .duplicate || changesOrder || wasVisitor || changesPortrait && rules.readsPortraits {
-            decide(ordinal, row, at: now, cause: .event, mute: input.mute, event: input.event)
+            let isRepeat =
+                input.kind == .order && outcome == .accepted && hasRepeatedOrder
+                && !(changesPortrait && rules.readsPortraits)
+            let mute = isRepeat ? muteOfRepeat(input) : input.mute
+            decide(ordinal, row, at: now, cause: .event, mute: mute, event: input.event)
         }
         isApplyingOldOrder = false
         if input.kind == .profile && rules.contact.readsFeedback { emitFeedback(input, ordinal, at: now) }

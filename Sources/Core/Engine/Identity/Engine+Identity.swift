@@ -171,6 +171,14 @@ extension Engine {
         return true
     }
 
+    /// Returns the mute for an update that only repeats its order. A pull repeats its history live, which must not turn
+    /// the history's own merge into news.
+    @inline(never)
+    func muteOfRepeat(_ input: EngineInput) -> Mute {
+        let isSuspended = !suspensions.isEmpty && suspensions[Array(input.customer)] != nil
+        return isSuspended && rules.edition >= .fifth ? .backfill : input.mute
+    }
+
     // MARK: Steps
 
     /// Advances the clock. If the customer exists, this applies the current rules version to them, fires their due
