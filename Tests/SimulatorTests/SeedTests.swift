@@ -114,6 +114,11 @@ import Testing
         #expect(outcome.passed && outcome.statistics.restores > 0, "make simulate SEED=\(seed): \(outcome.violations)")
     }
 
+    /// After a move, both clusters delete two unread records. The next one is from a slow producer, and seems older.
+    @Test func aRestoreDoubtsAnInputWhoseFormerTopicHasExpired() {
+        #expect(Simulation.run(12_920_443_262_441).violations.isEmpty)
+    }
+
     /// An id returns, and is erased again with the same cutoff. Then the cluster is lost.
     @Test func anIDThatWasErasedTwiceStaysErased() {
         #expect(Simulation.run(17_869_965_963_949).violations.isEmpty)

@@ -92,7 +92,7 @@ package struct RestorePlan {
             if options.movesInputs && options.from == nil, let start = originOffsets[topic] {
                 try move(topic, from: start, in: origin)
             } else {
-                try resume(topic, isOnOrigin: origin.id == cluster.id)
+                try resume(topic, origin: origin)
             }
         }
         try findUnreadRecords(in: origin)
@@ -270,7 +270,8 @@ package struct RestorePlan {
     /// 3. The offsets after the last records that were read, if the topic is a mirror that has them.
     /// 4. The oldest record, if the topic was recreated. Its records are new, however old their timestamps are.
     /// 5. A minute before the time of those records, so that some records are read twice.
-    private mutating func resume(_ topic: String, isOnOrigin: Bool) throws {
+    private mutating func resume(_ topic: String, origin: any RestoreCluster) throws {
+        let isOnOrigin = origin.id == cluster.id
         // An input that the backup does not know is taken for the successor of the inputs that are no longer
         // configured, as after a renaming. It resumes at the time that they had reached.
         let kept = options.directInputs + options.sources + backup.topics.values
@@ -328,8 +329,11 @@ package struct RestorePlan {
         }
         let expired = try same.map { try cluster.expired(in: topic, from: $0) }
         try noteLoss(in: expired ?? cluster.gap(in: topic, since: since).expired, since: since)
-        if (backup.sources[topic] == nil ? replaced.map(\.key) : [topic]).contains(where: { originOffsets[$0] == nil })
-        {
+        // Timestamps may be out of order, so only a former topic with all its unread records shows that none is missing.
+        let isUnproven = try (backup.sources[topic] == nil ? replaced.map(\.key) : [topic]).contains { former in
+            try same == nil && originOffsets[former].map { try origin.expired(in: former, from: $0) }?.isEmpty != true
+        }
+        if isUnproven {
             let time = CivilTime.text(since)
             doubts.append(
                 options.ownsInputs
