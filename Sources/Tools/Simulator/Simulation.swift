@@ -78,6 +78,7 @@ public enum Simulation {
             runScheduler(until: scheduler.now + $0, $1)
         }
         private let startedAt: Int64
+        private var stepLimit = maxSteps
         private static let idleMilliseconds: Int64 = 6_000
 
         init(_ world: World, hasCockpit: Bool) {
@@ -93,7 +94,7 @@ public enum Simulation {
         /// Runs the scheduler, polling `isDone` periodically, until it returns true. Returns false if a limit is
         /// reached or a violation is reported first.
         private func runScheduler(until limit: Int64, _ isDone: () -> Bool) -> Bool {
-            while scheduler.now < limit && scheduler.steps < maxSteps && world.violations.isEmpty {
+            while scheduler.now < limit && scheduler.steps < stepLimit && world.violations.isEmpty {
                 for _ in 0..<32 where !scheduler.step() { return isDone() }
                 if isDone() { return true }
             }
@@ -187,7 +188,10 @@ public enum Simulation {
             let startedAt = scheduler.now
             // If retention has deleted records after the newest copy, a cockpit on another machine needs the next one.
             let hasRetention = world.options.faults.contains { $0 == .retention || $0 == .unreadDeleted }
-            let patience = 120_000 + (hasRetention ? world.options.copies?.schedule.interval ?? 0 : 0)
+            let untilNextCopy = hasRetention ? world.options.copies?.schedule.interval ?? 0 : 0
+            // Idle processes take less than one step for each ms.
+            stepLimit += Int(untilNextCopy)
+            let patience = 120_000 + untilNextCopy
             if runScheduler(until: startedAt + patience, { cockpit.hasCaughtUp }) { return true }
             report("the cockpit did not catch up within \(scheduler.now - startedAt) ms: \(cockpit.progressSummary)")
             return false
