@@ -119,6 +119,11 @@ import Testing
         #expect(Simulation.run(12_920_443_262_441).violations.isEmpty)
     }
 
+    /// An instance is paused while it takes over the intake. Another one reads on, and retention deletes what it has read.
+    @Test func aPausedIntakeTakesNoRetentionForALoss() {
+        #expect(Simulation.run(15_631_116_339_998).violations.isEmpty)
+    }
+
     /// An id returns, and is erased again with the same cutoff. Then the cluster is lost.
     @Test func anIDThatWasErasedTwiceStaysErased() {
         #expect(Simulation.run(17_869_965_963_949).violations.isEmpty)

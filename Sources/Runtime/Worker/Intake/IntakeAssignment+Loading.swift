@@ -1,9 +1,31 @@
-// Loads the intake's state and the list of erased ids. They are two topics, and a restore or another process may write
-// to both between the reads.
+// Takes over the intake: fences its previous owner, and loads its state and the list of erased ids. Those are two
+// topics, and a restore or another process may write to both between the reads.
 import Intake
 import Model
 
 extension IntakeAssignment {
+    /// Fences the previous owner's producer.
+    static func fence(with committer: Committer<IntakeWriter>, _ member: GroupMember) throws(WorkerFailure) {
+        do throws(TransportFailure) {
+            committer.initialize()
+            while try committer.takeReport() == nil {
+                try member.pollWhileBusy()
+                member.source.wait(timeout: 20)
+            }
+        } catch { throw .transport(error) }
+    }
+
+    /// Throws if another instance has read on since `state` was loaded, because this process was paused. Records that
+    /// are gone by now are then no loss.
+    static func requireCurrent(
+        _ state: IntakeState, _ options: IntakeOptions, _ reader: any LogReader, _ member: GroupMember, now: Int64
+    ) throws(WorkerFailure) {
+        let (latest, _) = try load(options, reader, member, now: now)
+        if latest.positions != state.positions {
+            throw .transport(.fenced("another instance has taken over the intake"))
+        }
+    }
+
     /// Returns a state that is whole, and a list that is at least as new. Refuses a group that is being restored.
     static func load(_ options: IntakeOptions, _ reader: any LogReader, _ member: GroupMember, now: Int64)
         throws(WorkerFailure) -> (IntakeState, ErasedList)

@@ -75,7 +75,7 @@ final class IntakeAssignment {
                 timeout: options.commitMilliseconds, wake: member.source.wake)
         } catch { throw .transport(error) }
         do throws(WorkerFailure) {
-            try IntakeAssignment.begin(committer, member, control)
+            try IntakeAssignment.fence(with: committer, member)
             do throws(TransportFailure) {
                 try IntakeAssignment.abortHangingTransactions(options, ports, member, reader, committer)
             } catch { throw .transport(error) }
@@ -109,6 +109,7 @@ final class IntakeAssignment {
         identity?.router.sourceOffsets = { [unowned self] in records.offsets }
         do throws(WorkerFailure) { try refreshPartitions() } catch {
             committer.stop()
+            if case .refused = error { try Self.requireCurrent(state, options, reader, member, now: ports.clock.now()) }
             throw error
         }
         // A rebuild accepts that orders are lost, but a pull can fetch them again.
@@ -116,18 +117,6 @@ final class IntakeAssignment {
             watch.notePulls(watch.pullMarks.mapValues { _ in PullMark() }, now: ports.clock.now())
         }
         ports.pulls?.begin(watch.pullMarks)
-    }
-
-    private static func begin(
-        _ committer: Committer<IntakeWriter>, _ member: GroupMember, _ control: WorkerControl
-    ) throws(WorkerFailure) {
-        do throws(TransportFailure) {
-            committer.initialize()
-            while try committer.takeReport() == nil {
-                try member.pollWhileBusy()
-                member.source.wait(timeout: 20)
-            }
-        } catch { throw .transport(error) }
     }
 
     // MARK: Start offsets
