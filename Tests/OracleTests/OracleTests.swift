@@ -124,6 +124,12 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    /// An erased guest's late order in an account's browser is dropped. Its opt-out is not the account's.
+    @Test(.enabled(if: !TestMode.isQuick)) func anErasedGuestsOptOutSparesTheBrowsersAccount() throws {
+        let run = try compare(["--seed", "100"], script: "compare_identity.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Two spellings of an address are erased. One orders again, and then the other unsubscribes.
     @Test(.enabled(if: !TestMode.isQuick)) func anUnsubscribeInAnErasedSpellingMakesNoSecondCustomer() throws {
         let folder = try TemporaryFolder()

@@ -39,6 +39,21 @@ struct Caller {
     }
 }
 
+/// The email addresses in a call.
+private struct GivenAddresses {
+    let inTraits: [UInt8]?
+    let atCheckout: [UInt8]?
+
+    /// The checkout comes first, because a browser may keep the traits of its previous user.
+    var ofBuyer: [UInt8]? { atCheckout ?? inTraits }
+
+    func guest(in browser: [UInt8]) -> Caller {
+        Caller(
+            kind: .guest, namedID: browser, address: ofBuyer, ownsTraits: (inTraits ?? ofBuyer) == ofBuyer,
+            isKnownByCheckout: inTraits != ofBuyer)
+    }
+}
+
 /// What the earlier calls of the current batch have said, which the router has not seen yet.
 struct EarlierCalls {
     fileprivate var addresses: [Caller.Kind: [[UInt8]: Set<Digest>]] = [:]
@@ -63,45 +78,69 @@ extension RecordMapper {
         guard !view.record.isLimitedToClicks, let router, let marks = rule.anonymousCaller,
             let named = try? fields.identifier(rule, .customerID)
         else { return nil }
-        let id = Array(fields.bytes(named))
         let isSignedIn = !isAnonymous(named, by: marks, rule)
-        let inTraits = router.usableAddresses(fields.customerIDs(rule.portrait.addresses, rule)).first
-        let atCheckout = router.usableAddresses(fields.customerIDs(rule.portrait.checkoutAddresses, rule)).first
-        // A browser may keep the traits of its previous user.
-        let address = atCheckout ?? inTraits
         // A refund or a repeat follows its order, whoever uses the browser by now.
         if !isSignedIn || rule.kind == .refund, let order, let stored = owner(of: order, isProvisional: false),
             !fields.bytes(stored).isPlaceholderCustomer
         {
             let buyer = Array(fields.bytes(stored))
+            let given = givenAddresses(rule, router)
             if router.book[buyer]?.isGuest == true || !earlierAddresses(of: buyer, as: .guest).isEmpty {
-                return Caller(kind: .guest, namedID: id, address: buyer, ownsTraits: (inTraits ?? address) == buyer)
+                return Caller(
+                    kind: .guest, namedID: Array(fields.bytes(named)), address: buyer,
+                    ownsTraits: (given.inTraits ?? given.atCheckout) == buyer)
             }
-            if !isSignedIn && address != buyer { return nil }
+            if !isSignedIn && given.ofBuyer != buyer { return nil }
         }
-        if isSignedIn && !mapping.isTracker {
-            let linksBrowser = fields.customerIDs(rule.also, rule).contains { $0.plainAddress == nil }
-            guard let inTraits, linksBrowser, id.plainAddress == nil, !router.isStaff(id) else { return nil }
-            return Caller(kind: .member, namedID: id, address: inTraits)
-        }
+        if mapping.isTracker { return trackerCaller(Array(fields.bytes(named)), isSignedIn: isSignedIn, rule, router) }
+        return isSignedIn ? member(named, rule, router) : nativeGuest(named, rule, router)
+    }
+
+    private func trackerCaller(_ id: [UInt8], isSignedIn: Bool, _ rule: MappingRule, _ router: CustomerRouter)
+        -> Caller?
+    {
+        let given = givenAddresses(rule, router)
         if isSignedIn {
             // An account may order for somebody else, so the checkout's address only stands in for an unknown one.
-            let standIn = atCheckout != nil && router.ownAddresses(of: id).isEmpty ? atCheckout : nil
-            return router.isStaff(id) ? nil : Caller(kind: .account, namedID: id, address: inTraits ?? standIn)
+            let standIn = given.atCheckout != nil && router.ownAddresses(of: id).isEmpty ? given.atCheckout : nil
+            return router.isStaff(id) ? nil : Caller(kind: .account, namedID: id, address: given.inTraits ?? standIn)
         }
-        guard let address else { return nil }
-        if !mapping.isTracker && (rule.kind != .purchase && rule.kind != .order || router.isStaff(id)) { return nil }
+        guard let address = given.ofBuyer else { return nil }
         if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
-        let isBrowserFree = mapping.isTracker && isFree(id, for: address, router)
-        if isGuest(address, in: id, isFree: isBrowserFree, rule, router) {
-            return Caller(
-                kind: .guest, namedID: id, address: address, ownsTraits: (inTraits ?? address) == address,
-                takesBrowser: rule.kind != .refund && router.erased[id] == nil && isBrowserFree,
-                isKnownByCheckout: inTraits != address)
+        let isBrowserFree = isFree(id, for: address, router)
+        let isGuest =
+            isBrowserFree
+            ? isKnown(address, router)
+            : addressesOfHolder(of: id, router)?.contains(Digest(of: address).salted(with: id)) == false
+        if router.wasGuest(address, in: id) || isGuest && !precedesErasure(of: id, rule, router) {
+            var guest = given.guest(in: id)
+            guest.takesBrowser = rule.kind != .refund && router.erased[id] == nil && isBrowserFree
+            return guest
         }
-        if rule.kind == .refund || !mapping.isTracker { return nil }
+        if rule.kind == .refund { return nil }
         // Traits with another address keep it, so that their consent is not taken for the buyer's.
-        return Caller(kind: .buyer, namedID: id, address: address, isKnownByCheckout: inTraits == nil)
+        return Caller(kind: .buyer, namedID: id, address: address, isKnownByCheckout: given.inTraits == nil)
+    }
+
+    /// Returns the account that links a browser in an input that is no tracker, if it gives an address.
+    private func member(_ named: Range<Int>, _ rule: MappingRule, _ router: CustomerRouter) -> Caller? {
+        guard fields.customerIDs(rule.also, rule).contains(where: { $0.plainAddress == nil }),
+            let address = givenAddresses(rule, router).inTraits
+        else { return nil }
+        let id = Array(fields.bytes(named))
+        return id.plainAddress != nil || router.isStaff(id) ? nil : Caller(kind: .member, namedID: id, address: address)
+    }
+
+    /// An input that is no tracker names its customers itself. It is overruled only for an anonymous order in the
+    /// browser of an account that is known by other addresses.
+    private func nativeGuest(_ named: Range<Int>, _ rule: MappingRule, _ router: CustomerRouter) -> Caller? {
+        guard rule.kind == .purchase || rule.kind == .order else { return nil }
+        let (id, given) = (Array(fields.bytes(named)), givenAddresses(rule, router))
+        guard let address = given.ofBuyer, !router.isStaff(id) else { return nil }
+        let known = router.aliases[id] == nil ? [] : router.ownAddresses(of: id)
+        let isGuest = !known.isEmpty && !known.contains(Digest(of: address))
+        guard router.wasGuest(address, in: id) || isGuest && !precedesErasure(of: id, rule, router) else { return nil }
+        return given.guest(in: id)
     }
 
     /// Passes the caller on to the router, and stores the owner of an anonymous purchase for its refunds.
@@ -117,31 +156,26 @@ extension RecordMapper {
 
     /// Returns true if the current item is an anonymous call in a browser whose holder has only other addresses.
     func isStranger(with addresses: [[UInt8]], _ rule: MappingRule) -> Bool {
-        guard mapping.isTracker, !addresses.isEmpty, let router, let named = try? fields.identifier(rule, .customerID),
+        guard !addresses.isEmpty, let router, let named = try? fields.identifier(rule, .customerID),
             isAnonymous(named, by: rule.anonymousCaller, rule)
         else { return false }
+        guard mapping.isTracker else { return nativeGuest(named, rule, router) != nil }
         let browser = Array(fields.bytes(named))
         let known = addressesOfHolder(of: browser, router) ?? []
         return !known.isEmpty && !addresses.contains { known.contains(Digest(of: $0).salted(with: browser)) }
     }
 
-    private func isGuest(
-        _ address: [UInt8], in browser: [UInt8], isFree: Bool, _ rule: MappingRule, _ router: CustomerRouter
-    ) -> Bool {
-        if router.wasGuest(address, in: browser) { return true }
-        // Any other order from before an erasure may be the erased person's, and must not return under their address.
-        if let erasure = router.erased[browser], let time = try? fields.time(rule, .occurredAt),
-            router.drops(erasure, at: time, isOrder: true)
-        {
-            return false
-        }
-        // Any other input names its customers itself, and is overruled only if the account is known by other addresses.
-        if !mapping.isTracker {
-            let known = router.aliases[browser] == nil ? [] : router.ownAddresses(of: browser)
-            return !known.isEmpty && !known.contains(Digest(of: address))
-        }
-        if isFree { return isKnown(address, router) }
-        return addressesOfHolder(of: browser, router)?.contains(Digest(of: address).salted(with: browser)) == false
+    private func givenAddresses(_ rule: MappingRule, _ router: CustomerRouter) -> GivenAddresses {
+        GivenAddresses(
+            inTraits: router.usableAddresses(fields.customerIDs(rule.portrait.addresses, rule)).first,
+            atCheckout: router.usableAddresses(fields.customerIDs(rule.portrait.checkoutAddresses, rule)).first)
+    }
+
+    /// Returns true for an order from before the browser's erasure. It may be the erased person's, and must not return
+    /// under their address.
+    private func precedesErasure(of browser: [UInt8], _ rule: MappingRule, _ router: CustomerRouter) -> Bool {
+        guard let erasure = router.erased[browser], let time = try? fields.time(rule, .occurredAt) else { return false }
+        return router.drops(erasure, at: time, isOrder: true)
     }
 
     /// Returns true if the browser is not linked, and nobody with another address holds it.
