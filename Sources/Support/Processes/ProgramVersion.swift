@@ -2,4 +2,4 @@
 
 /// The program's version, released on `programDate`.
 package let programVersion = "0.7.0"
-package let programDate = "2026-12-31"
+package let programDate = "2027-01-04"
