@@ -54,7 +54,7 @@ function backupsCard({ makes_backups: isOn, last_backup: time }) {
   const made = time && `${day(time)} ${clock(time)}`,
     title = t('backups.download');
   const download = () =>
-    confirmWithPassword({ title, text: t('backups.text', { time: made }), action: title }, async values => {
+    confirmWithPassword({ title, text: t('backups.text'), action: title }, async values => {
       const { name, blob } = await ask('settings/backup', {}, values);
       save(name, blob);
     });

@@ -213,9 +213,11 @@ def test_limits_go_through_the_accepted_configuration(shop: Shop) -> None:
 
 def test_a_downloaded_backup_restores_a_shop_that_its_owner_resumes(shop: Shop) -> None:
     back_up(shop)
+    earlier = {file.read_bytes() for file in shop.folder.glob("backups/*.rfmbackup")}
     ada = add_user(shop, "ada", "owner")
     status, downloaded = ada.send("settings/backup", {"password": PASSWORD})
     assert status == 200 and ada.call("settings")["last_backup"]
+    assert downloaded not in earlier, "the download is an older backup"
     expect_words(shop.log, "person=ada action=backup_downloaded")
     backup = lose_everything(shop)
     expect(downloaded, backup.read_bytes())

@@ -18,8 +18,8 @@ package protocol ShopSettings: Sendable {
     func setQuietHours(_ hours: (from: String, to: String)?) throws(Problem)
     /// Does what `rfmd resume` does, with `--silence-is-real` if `acceptsSilence` is true.
     func resume(acceptsSilence: Bool) throws(Problem)
-    /// The path of the newest complete backup.
-    var newestBackup: String? { get }
+    /// Adds a backup to the backup folder, and returns its path. Returns nil if there is no such folder.
+    func backUp() throws(Problem) -> String?
 }
 
 extension RouteCall {
@@ -88,8 +88,9 @@ struct SettingsHandlers {
         return done(acceptsSilence ? "silence_accepted" : "actions_resumed", "")
     }
 
+    /// The last nightly backup would lack the day's work, which on the first day is the whole shop.
     func downloadBackup() throws(Problem) -> HTTPResponse {
-        guard let path = settings.newestBackup, let file = OpenFile(path) else {
+        guard let path = try settings.backUp(), let file = OpenFile(path) else {
             throw Problem(code: .gone, "the backup folder has no backup of this shop")
         }
         let name = String(path.split(separator: "/").last ?? "")

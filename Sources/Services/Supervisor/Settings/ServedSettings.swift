@@ -42,7 +42,10 @@ final class ServedSettings: ShopSettings {
         json.timestamp("last_backup", lastBackup.latest { BackupFolder(settings).newestTime }.value ?? nil)
     }
 
-    var newestBackup: String? { BackupFolder(accepted().settings).newest }
+    func backUp() throws(Problem) -> String? {
+        try Problem.ifFailing { try run(["backup", "--scheduled"]) }
+        return BackupFolder(accepted().settings).newest
+    }
 
     // MARK: Connections
 
