@@ -17,11 +17,11 @@ function fileBadge() {
 
 /**
  * @param {?Object} answer The response that is on the screen.
- * @param {{isKnown: boolean, isLost: boolean, needsAttention: boolean, refresh: ?(() => void)}} state Whether the session
- *   is known, whether the server has stopped responding, and whether the shop has a problem.
+ * @param {{isKnown: boolean, isLost: boolean, needsAttention: boolean, isPaused: boolean, refresh: ?(() => void)}} state
+ *   Whether the session is known, the server has stopped responding, the shop has a problem, and actions are paused.
  *   `refresh` shows a newer list that has been held back.
  */
-export function showFreshness(answer, { isKnown, isLost, needsAttention, refresh }) {
+export function showFreshness(answer, { isKnown, isLost, needsAttention, isPaused, refresh }) {
   const { as_of: time, shards } = answer ?? {},
     isBehind = !isFiles() && shards?.stale.length > 0,
     isSimulating = isDemo() && Date.now() - Date.parse(time) > DAY,
@@ -47,6 +47,7 @@ export function showFreshness(answer, { isKnown, isLost, needsAttention, refresh
   const banners = [
     time && isLost && say(t('lost.title', { time: when }), t('lost.text')),
     time && !isLost && isBehind && say(t('stale.title'), t('stale.text')),
+    isPaused && say(t('paused.title'), t('paused.text')),
     !isLost && isSimulating && say(t('simulating.title'), t('simulating.text')),
     shards?.answering < shards?.all && say(t('partial.title', { a: shards.answering, n: shards.all }), t('partial.text')),
     incomplete > 0 && say(t('incomplete.title'), t('incomplete.text', { n: incomplete })),

@@ -47,6 +47,7 @@ let shown = null,
   isLost = false,
   isKnown = false,
   needsAttention = false,
+  isPaused = false,
   version = null,
   waiting = null,
   turn = 0,
@@ -78,7 +79,8 @@ function put(render) {
   restoreFocus();
   tell();
 }
-const tell = () => showFreshness(shown?.answer, { isKnown, isLost, needsAttention, refresh: waiting && (() => show(waiting)) });
+const tell = () =>
+  showFreshness(shown?.answer, { isKnown, isLost, needsAttention, isPaused, refresh: waiting && (() => show(waiting)) });
 
 // Nothing of what one person saw is left for the next.
 async function signOut() {
@@ -102,6 +104,7 @@ async function loadStatus() {
   setKnownUntil(status.orders_known_until);
   statusAt = Date.now();
   needsAttention = status.needs_attention;
+  isPaused = status.actions_paused;
   return status;
 }
 

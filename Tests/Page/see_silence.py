@@ -65,6 +65,14 @@ def own_no_view_is_live_during_a_problem(place: Place) -> None:
             expect_text(visit, "#fresh .old", "Needs attention")
 
 
+def own_lists_warn_while_opt_outs_may_be_lost(place: Place) -> None:
+    with Visit(place) as visit:
+        alter(visit, "status", lambda answer: answer.update(needs_attention=True, actions_paused=True))
+        for view in "customers", "campaigns", "follow-up":
+            visit.open(view, ".banner")
+            expect_text(visit, "#banner", "Do not contact customers yet")
+
+
 def own_backup_that_has_failed(place: Place) -> None:
     """Overview does not look well, and leads to the reason and the remedy."""
     for language, width, title, badge in (

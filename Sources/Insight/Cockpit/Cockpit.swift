@@ -71,8 +71,8 @@ package final class Cockpit: Sendable {
 
         /// Asks the services on this machine how they are.
         package var health: @Sendable () -> ShopHealth = { .unknown }
-        /// Whether the health has had a problem in the last seconds. Unlike `health`, it does not wait for a service.
-        package var hasProblem: @Sendable () -> Bool = { false }
+        /// The health's problems in the last seconds. Unlike `health`, it does not wait for a service.
+        package var recentProblems: @Sendable () -> [HealthProblem.Kind] = { [] }
         /// Returns which sources have stopped, or nil if the daemon does not report that.
         package var sources: @Sendable () -> SourcesReport? = { nil }
         /// Returns the body of the /status response of the sender, `rfmd deliver`, or nil if no destination is

@@ -74,7 +74,7 @@ package final class CockpitService {
             logger.notice(.cockpitAction, "a user has acted in the cockpit", fields)
         }
         options.health = { [monitor] in monitor.health }
-        options.hasProblem = { [monitor] in monitor.hasProblem }
+        options.recentProblems = { [monitor] in monitor.recentProblems }
         options.senderStatus = { [monitor] in monitor.destinations }
         let fits = fits
         sources = SourcesFeed(configuration, client)

@@ -19,7 +19,7 @@ final class ShopMonitor: Sendable {
 
     private let board: StatusBoard
     private let state: Mutex<State>
-    private let problemLookup = SlowLookup<Bool>("health", patience: 200, maxAge: 3_000)
+    private let problemLookup = SlowLookup<[HealthProblem.Kind]>("health", patience: 200, maxAge: 3_000)
     private static let sampleIntervalMilliseconds: Int64 = 60_000
 
     init(_ board: StatusBoard, _ settings: Settings) {
@@ -36,7 +36,9 @@ final class ShopMonitor: Sendable {
     }
 
     /// Every open page asks this every few seconds, so it waits only briefly for a service that does not respond.
-    var hasProblem: Bool { problemLookup.latest { [self] in !health.problems.isEmpty }.value ?? false }
+    var recentProblems: [HealthProblem.Kind] {
+        problemLookup.latest { [self] in health.problems.map(\.kind) }.value ?? []
+    }
 
     var destinations: Result<String, TextFailure>? { board.destinations(state.withLock(\.settings)) }
 
