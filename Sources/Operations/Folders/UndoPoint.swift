@@ -136,7 +136,6 @@ package struct UndoPoint: Sendable {
 
     private func write(_ text: String, to file: NoteFile) throws(TextFailure) {
         file.write(text)
-        FileOwner.handOver(file.path, in: parent)
         if file.text == nil { throw TextFailure(text: "cannot write to \(folder): check its disk") }
     }
 }
