@@ -94,7 +94,7 @@ enum RestoreCommand {
             printOut(names.map { "  \($0)\n" }.joined())
         }
         if restore.plan.holdsEverything {
-            printOut("Once rfmd runs, repeat the opt-outs and erasures since the backup, and then run:\n")
+            printOut("Once rfmd runs, repeat the erasures, opt-outs and orders since the backup, and then run:\n")
             printOut("  \(invocation.suggestedCommand(["resume"]))\n")
         } else if restore.plan.pausesActions {
             printOut("Actions and marketing destinations stay paused until 'rfmd resume'.\n")
