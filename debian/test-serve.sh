@@ -145,13 +145,14 @@ rm -r "$folder"
 mv /etc/default/rfmd-serve /test/defaults
 printf '[Service]\nPrivateNetwork=yes\n' > /etc/systemd/system/rfmd-serve.service.d/test.conf
 systemctl daemon-reload
-not systemctl start rfmd-serve 2> /dev/null
+systemctl start rfmd-serve
+systemctl stop rfmd-serve
+not test -e "$config"
 owns_everything
 systemd-run --quiet --unit=rfmd-late -p PrivateNetwork=yes \
     rfmd serve /root/orders.csv --config "$config" --currency EUR --zone Europe/Berlin
 within logged rfmd-late "Other commands find this shop"
 systemctl stop rfmd-late
-systemctl reset-failed rfmd-serve
 systemctl start rfmd-serve
 owns_everything
 mv /test/defaults /etc/default/rfmd-serve
