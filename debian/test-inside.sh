@@ -105,7 +105,8 @@ install postfix curl iproute2
 rm /usr/sbin/policy-rc.d
 postconf master_service_disable=inet default_transport=error relay_transport=error myhostname=shop.test mydestination=shop.test
 useradd mei
-systemctl start postfix@-
+# Debian 13 has renamed the unit of the default instance.
+systemctl start postfix@- 2> /dev/null || systemctl start postfix
 not grep master <<< "$(ss --listening --tcp --udp --numeric --processes)"
 ok
 
