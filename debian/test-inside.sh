@@ -10,7 +10,6 @@ manual() { awk -v text="$1" '/^ *```/ { if (inside && index(block, text)) { prin
     { sub(/^    /, ""); block = block $0 "\n" }' /usr/share/doc/rfmd/operate/secure.md; }
 answers() { curl --silent --fail --output /dev/null --unix-socket /run/rfmd-cockpit/socket "http://localhost$1"; }
 counts() { [ "$(rfmd query --count 2>&1)" = "$1" ]; }
-fits() { systemctl start rfmd-fit.service && logged rfmd-fit "Published the fit"; }
 # After a fit, the cockpit is busy for a moment. The unit would try again only after five minutes.
 reports() { systemctl reset-failed rfmd-report.service; systemctl restart rfmd-report.service; } 2> /dev/null
 
@@ -138,9 +137,10 @@ within counts 400
 rfmd cockpit link > /dev/null
 ok
 
-now="the scheduled fit is published and comes into force"
-within fits
+now="the daemon makes the first fit, and the timer's unit finds it on the broker"
 within logged rfmd code=fit_in_force
+systemctl start rfmd-fit.service
+within logged rfmd-fit "stays in force"
 ok
 
 now="the monthly report is mailed, and its timer is off until it is enabled"
