@@ -108,11 +108,11 @@ extension RecordMapper {
         guard let address = given.ofBuyer else { return nil }
         if !rule.concernsOrder { return Caller(kind: .visitor, namedID: id, address: address) }
         let isBrowserFree = isFree(id, for: address, router)
-        let isGuest =
+        let looksLikeGuest =
             isBrowserFree
             ? isKnown(address, router)
             : addressesOfHolder(of: id, router)?.contains(Digest(of: address).salted(with: id)) == false
-        if router.wasGuest(address, in: id) || isGuest && !precedesErasure(of: id, rule, router) {
+        if ordersAsGuest(address, in: id, looksLikeGuest: looksLikeGuest, rule, router) {
             var guest = given.guest(in: id)
             guest.takesBrowser = rule.kind != .refund && router.erased[id] == nil && isBrowserFree
             return guest
@@ -138,9 +138,8 @@ extension RecordMapper {
         let (id, given) = (Array(fields.bytes(named)), givenAddresses(rule, router))
         guard let address = given.ofBuyer, !router.isStaff(id) else { return nil }
         let known = router.aliases[id] == nil ? [] : router.ownAddresses(of: id)
-        let isGuest = !known.isEmpty && !known.contains(Digest(of: address))
-        guard router.wasGuest(address, in: id) || isGuest && !precedesErasure(of: id, rule, router) else { return nil }
-        return given.guest(in: id)
+        let looksLikeGuest = !known.isEmpty && !known.contains(Digest(of: address))
+        return ordersAsGuest(address, in: id, looksLikeGuest: looksLikeGuest, rule, router) ? given.guest(in: id) : nil
     }
 
     /// Passes the caller on to the router, and stores the owner of an anonymous purchase for its refunds.
@@ -169,6 +168,13 @@ extension RecordMapper {
         GivenAddresses(
             inTraits: router.usableAddresses(fields.customerIDs(rule.portrait.addresses, rule)).first,
             atCheckout: router.usableAddresses(fields.customerIDs(rule.portrait.checkoutAddresses, rule)).first)
+    }
+
+    /// Returns true if an earlier reading has found this guest, or if the order looks like that of a new one.
+    private func ordersAsGuest(
+        _ address: [UInt8], in browser: [UInt8], looksLikeGuest: Bool, _ rule: MappingRule, _ router: CustomerRouter
+    ) -> Bool {
+        router.wasGuest(address, in: browser) || looksLikeGuest && !precedesErasure(of: browser, rule, router)
     }
 
     /// Returns true for an order from before the browser's erasure. It may be the erased person's, and must not return
