@@ -23,10 +23,9 @@ package enum AcceptedFiles {
         return nil
     }
 
-    private static func folder(of path: String) -> String { ConfigurationFiles.folder(of: path) + "." }
-
     private static func isSameName(_ one: String, _ other: String) -> Bool {
-        lastComponent(ofPath: one) == lastComponent(ofPath: other) && isSameFile(folder(of: one), folder(of: other))
+        lastComponent(ofPath: one) == lastComponent(ofPath: other)
+            && isSameFile(ConfigurationFiles.parent(of: one), ConfigurationFiles.parent(of: other))
     }
 
     /// Any user can start a process that claims to serve a shop. Root believes only one who could also change its file.
@@ -36,6 +35,6 @@ package enum AcceptedFiles {
             return stat(path, &status) == 0 ? status.st_uid : nil
         }
         guard let user = owner("/proc/\(process)") else { return false }
-        return [geteuid(), owner(path), owner(folder(of: path))].contains(user)
+        return [geteuid(), owner(path), owner(ConfigurationFiles.parent(of: path))].contains(user)
     }
 }

@@ -18,7 +18,7 @@ package struct NoteFile: Sendable {
         unlink(draft)
         let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
         guard descriptor >= 0 else { return }
-        FileOwner.handOver(draft, in: ConfigurationFiles.folder(of: path) + ".")
+        FileOwner.handOver(draft, in: ConfigurationFiles.parent(of: path))
         let isComplete = Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count
         _ = FileReplacement.commit(descriptor, of: draft, to: path, isComplete: isComplete)
     }

@@ -47,7 +47,7 @@ package struct SavedConfiguration {
             }
         }
         guard let text = files.removeValue(forKey: PortableConfiguration.fileName) else { return nil }
-        guard let folder = resolvedPath(ConfigurationFiles.folder(of: path) + ".") else {
+        guard let folder = resolvedPath(ConfigurationFiles.parent(of: path)) else {
             throw TextFailure(text: "the folder of '\(path)' does not exist: create it first")
         }
         let location = "\(folder)/\(lastComponent(ofPath: path))"
@@ -79,7 +79,7 @@ package struct SavedConfiguration {
             if let reason = FileReplacement.write(Array(text.utf8), to: file, via: temporary, mode: 0o644) {
                 throw TextFailure(text: "cannot write '\(file)': \(reason)")
             }
-            FileOwner.handOver(file, in: ConfigurationFiles.folder(of: path) + ".")
+            FileOwner.handOver(file, in: ConfigurationFiles.parent(of: path))
         }
     }
 }

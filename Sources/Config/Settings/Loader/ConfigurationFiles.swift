@@ -31,6 +31,9 @@ package struct ConfigurationFiles: Sendable, Equatable {
         path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
     }
 
+    /// The folder of a path in a form that system calls accept, which is "." for a bare name.
+    package static func parent(of path: String) -> String { folder(of: path) + "." }
+
     static func location(of path: String) -> String? {
         inherited.withLock { $0.path == path ? $0.location : nil } ?? resolvedPath(path)
     }
