@@ -96,7 +96,11 @@ export async function ask(path, query, told, method = told === undefined ? 'GET'
     });
     if (response.status === 204) return null;
     if (response.ok && isFile)
-      return { name: response.headers.get('Content-Disposition').split('"')[1], blob: await response.blob() };
+      return {
+        name: response.headers.get('Content-Disposition').split('"')[1],
+        isNew: response.headers.get('Rfmd-Backup') === 'new',
+        blob: await response.blob(),
+      };
     if (response.ok) return await response.json();
   } catch (error) {
     throw new Refusal(0, { detail: String(error) });

@@ -51,15 +51,17 @@ function limitsCard({ cap_times: times, cap_seconds: seconds, quiet_from_minutes
 
 /** @type {(settings: {makes_backups: boolean, last_backup: ?string}) => HTMLElement} */
 function backupsCard({ makes_backups: isOn, last_backup: time }) {
-  const made = time && `${day(time)} ${clock(time)}`,
+  const made = time ? `${day(time)} ${clock(time)}` : t('backups.none'),
     title = t('backups.download');
   const download = () =>
     confirmWithPassword({ title, text: t('backups.text'), action: title }, async values => {
-      const { name, blob } = await ask('settings/backup', {}, values);
+      const { name, isNew, blob } = await ask('settings/backup', {}, values);
       save(name, blob);
+      note(isNew ? t('backups.made') : t('backups.earlier', { time: made }));
+      renew();
     });
-  const last = time && line(t('backups.last'), made, button(title, download));
-  return card({ title: t('backups') }, last ? h('ul', { class: 'lines' }, last) : small(t(isOn ? 'backups.none' : 'backups.off')));
+  const last = line(t('backups.last'), made, button(title, download));
+  return card({ title: t('backups') }, isOn ? h('ul', { class: 'lines' }, last) : small(t('backups.off')));
 }
 
 /** @type {(kind: 'actions_paused' | 'source_stopped') => HTMLElement} */

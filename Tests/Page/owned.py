@@ -161,7 +161,6 @@ def erase_person(shop: Shop, woo: PulledShop, ada: Owner, person: str) -> None:
 
 
 def download_backup(shop: Shop, ada: Owner) -> None:
-    shop.rfmd("backup")
     ada.go("settings")
     ada.button("backups.download").click()
     with ada.page.expect_download() as download:

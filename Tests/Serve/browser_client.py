@@ -16,6 +16,7 @@ LINK = re.compile(r"http://127\.0\.0\.1:(\d+)/#/join\?token=(\w+)")
 class Client:
     def __init__(self, port: int, password: str = PASSWORD) -> None:
         self.port, self.password, self.headers = port, password, {"Host": f"127.0.0.1:{port}"}
+        self.last_response: http.client.HTTPResponse | None = None
 
     def send(self, path: str, body: dict | None = None) -> tuple[int, bytes]:
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=TIMEOUT)
@@ -23,7 +24,7 @@ class Client:
             headers = self.headers | {"Origin": f"http://{self.headers['Host']}"}
             data = None if body is None else json.dumps(body).encode()
             connection.request("GET" if body is None else "POST", f"/v1/{path}", data, headers)
-            response = connection.getresponse()
+            response = self.last_response = connection.getresponse()
             if cookie := response.getheader("Set-Cookie"):
                 self.headers["Cookie"] = cookie.partition(";")[0]
             return response.status, response.read()

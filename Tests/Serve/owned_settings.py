@@ -211,6 +211,17 @@ def test_limits_go_through_the_accepted_configuration(shop: Shop) -> None:
     expect(([found[key] for key in keys], shop.config.read_text().strip()), ([None] * 4, before.strip()))
 
 
+def test_an_owner_gets_the_last_good_backup_if_no_new_one_can_be_made(shop: Shop) -> None:
+    back_up(shop)
+    ada = add_user(shop, "ada", "owner")
+    good = ada.send("settings/backup", {"password": PASSWORD})
+    expect((good[0], ada.last_response.getheader("Rfmd-Backup")), (200, "new"))
+    next(shop.data.rglob("people")).with_name("alerts.db").write_text("damaged")
+    expect(ada.send("settings/backup", {"password": PASSWORD}), good)
+    expect(ada.last_response.getheader("Rfmd-Backup"), "earlier")
+    shop.wait_for("the problem", lambda: "backup_failed" in health(shop))
+
+
 def test_a_downloaded_backup_restores_a_shop_that_its_owner_resumes(shop: Shop) -> None:
     back_up(shop)
     earlier = {file.read_bytes() for file in shop.folder.glob("backups/*.rfmbackup")}

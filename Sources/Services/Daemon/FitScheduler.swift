@@ -92,7 +92,8 @@ final class FitScheduler {
             while thread.shouldRun, (try? BacklogCheck.problem(service.configuration) == nil) != true {
                 service.clock.sleep(1_000)
             }
-            guard thread.shouldRun, let hasSucceeded = jobs.fitNow(service.configuration.settings) else { return }
+            let settings = service.configuration.settings
+            guard thread.shouldRun, let hasSucceeded = jobs.runNow(.fit, settings) else { return }
             // A shard reads the topic in order, so it finds any fit of the job before this marker.
             if cause == .firstStart { thread.publish(fits.marker(hasAttemptedFirst: true), service) }
             let retryAt = hasSucceeded ? .max : TrustedClock.monotonic() + NightlyJobs.retryMilliseconds

@@ -87,13 +87,13 @@ package final class NightlyJobs: Sendable {
         }
     }
 
-    /// Runs the fit whatever its schedule says, and returns whether it has succeeded. Returns nil at once if a fit is
+    /// Runs the job whatever its schedule says, and returns whether it has succeeded. Returns nil at once if it is
     /// running already.
-    func fitNow(_ settings: Settings) -> Bool? {
+    package func runNow(_ job: NightlyJob, _ settings: Settings) -> Bool? {
         let child: ChildProcess?? = state.withLock { state in
-            state.children[.fit] != nil || state.isStopping ? nil : .some(start(.fit, settings, &state))
+            state.children[job] != nil || state.isStopping ? nil : .some(start(job, settings, &state))
         }
-        return child.map { $0.map { finish(.fit, $0, settings) { _ in } } ?? false }
+        return child.map { $0.map { finish(job, $0, settings) { _ in } } ?? false }
     }
 
     static func latestTime(atHour hour: Int64, notAfter now: Int64, in zone: ZoneTable) -> Int64 {

@@ -64,8 +64,8 @@ package final class ServeProcess {
         receiver = HostedService(.receiver, quietLogger, board)
         services = HostedServices(daemon: daemon, cockpit: cockpit, sender: sender, receiver: receiver)
         accepted = AcceptedConfiguration(configuration, services, logger)
-        settings = ServedSettings(accepted: accepted.latest)
         jobs = NightlyJobs(logger)
+        settings = ServedSettings(accepted: accepted.latest, jobs)
         undo = UndoJob(services, board, jobs, logger)
     }
 

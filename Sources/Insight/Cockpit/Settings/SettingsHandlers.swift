@@ -18,8 +18,8 @@ package protocol ShopSettings: Sendable {
     func setQuietHours(_ hours: (from: String, to: String)?) throws(Problem)
     /// Does what `rfmd resume` does, with `--silence-is-real` if `acceptsSilence` is true.
     func resume(acceptsSilence: Bool) throws(Problem)
-    /// Adds a backup to the backup folder, and returns its path. Returns nil if there is no such folder.
-    func backUp() throws(Problem) -> String?
+    /// Tries to add a backup to the backup folder, and returns the newest good one there.
+    func backUp() throws(Problem) -> (path: String, isNew: Bool)
 }
 
 extension RouteCall {
@@ -88,14 +88,17 @@ struct SettingsHandlers {
         return done(acceptsSilence ? "silence_accepted" : "actions_resumed", "")
     }
 
-    /// The last nightly backup would lack the day's work, which on the first day is the whole shop.
+    /// The last nightly backup would lack the day's work, which on the first day is the whole shop. But an owner
+    /// needs it most when no new backup can be made.
     func downloadBackup() throws(Problem) -> HTTPResponse {
-        guard let path = try settings.backUp(), let file = OpenFile(path) else {
-            throw Problem(code: .gone, "the backup folder has no backup of this shop")
-        }
+        let (path, isNew) = try settings.backUp()
+        guard let file = OpenFile(path) else { throw Problem(code: .failed, "the backup's file cannot be opened") }
         let name = String(path.split(separator: "/").last ?? "")
         call.log("backup_downloaded", name)
-        let headers = [("Content-Disposition", "attachment; filename=\"\(name)\""), ("Cache-Control", "no-store")]
+        let headers = [
+            ("Content-Disposition", "attachment; filename=\"\(name)\""), ("Cache-Control", "no-store"),
+            ("Rfmd-Backup", isNew ? "new" : "earlier"),
+        ]
         return HTTPResponse(200, .parts(file.nextPart), type: "application/octet-stream", headers: headers)
     }
 

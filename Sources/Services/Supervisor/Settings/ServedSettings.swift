@@ -2,6 +2,7 @@
 // way as `rfmd reload`, so the services never run with anything but the one accepted configuration.
 import Cockpit
 import Config
+import Daemon
 import Delivery
 import Folders
 import Glibc
@@ -18,13 +19,16 @@ import Topics
 
 final class ServedSettings: ShopSettings {
     private let accepted: @Sendable () -> Configuration
+    private let jobs: NightlyJobs
     private let changing = Mutex(())
     private let lastBackup = SlowLookup<Int64?>("last-backup", patience: 1_000)
 
     /// How long a command may stay silent, in seconds. Each step of `rfmd resume` waits for two minutes.
     private static let patience = 300
 
-    init(accepted: @escaping @Sendable () -> Configuration) { self.accepted = accepted }
+    init(accepted: @escaping @Sendable () -> Configuration, _ jobs: NightlyJobs) {
+        (self.accepted, self.jobs) = (accepted, jobs)
+    }
 
     func write(to json: JSONWriter) {
         let settings = accepted().settings
@@ -42,9 +46,13 @@ final class ServedSettings: ShopSettings {
         json.timestamp("last_backup", lastBackup.latest { BackupFolder(settings).newestTime }.value ?? nil)
     }
 
-    func backUp() throws(Problem) -> String? {
-        try Problem.ifFailing { try run(["backup", "--scheduled"]) }
-        return BackupFolder(accepted().settings).newest
+    func backUp() throws(Problem) -> (path: String, isNew: Bool) {
+        let settings = accepted().settings
+        let folder = BackupFolder(settings)
+        guard folder.path != nil else { throw Problem(code: .turnedOff, "backup.folder is not set") }
+        let isNew = jobs.runNow(.backup, settings) == true
+        if let newest = folder.newest { return (newest, isNew) }
+        throw Problem(code: .failed, folder.failure.text ?? "the first backup is still being made")
     }
 
     // MARK: Connections
