@@ -232,7 +232,7 @@ extension Cockpit {
             count = isOneOff ? try recorder.store.recipientCount(of: name, holdout: Assignment.holdoutName) : nil
         } catch { throw .campaignStore(error) }
         guard let count else { throw Problem(404, "there is no one-off campaign named '\(name)'") }
-        try shards.query { _ in }.requireCurrentConsents()
+        try requireAllOptOuts(shards.query { _ in })
         let recipients = try RecipientStream(
             name, recorder.store, shards, try displayFit(), format, columns, options.identity, sentAs: sent)
         reportExport(request, principal, rows: count)

@@ -31,7 +31,7 @@ extension Cockpit {
         }
         if format != .json {
             if format != .table { try requireAllShards(list.metadata) }
-            if query.isContactable { try list.metadata.requireCurrentConsents() }
+            if query.isContactable { try requireAllOptOuts(list.metadata) }
             let limit = request.parameters["limit"].flatMap { Int($0) } ?? .max
             let count = min(limit, list.total)
             if count > Ranking.maxSortedRows && count < list.total {
@@ -99,6 +99,13 @@ extension Cockpit {
         if metadata.unavailableShards != nil { throw .incompleteExport }
     }
 
+    /// An export of people to contact leaves rfmd, where neither a later opt-out nor the page's warning reaches it.
+    func requireAllOptOuts(_ metadata: QueryMetadata) throws(Problem) {
+        try metadata.requireCurrentConsents()
+        guard options.recentProblems().contains(.actionsPaused) else { return }
+        throw Problem(503, "a repair may have lost opt-outs", "send them again, and resume the actions")
+    }
+
     private func initialLoad(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
         if let other = request.parameters.keys.sorted().first(where: { !["offsets", "end", "as"].contains($0) }) {
             throw .invalidParameter(
@@ -151,7 +158,7 @@ extension Cockpit {
             let queue = isLong ? ExportQueue(.sorted(.ascending, limit: limit)) : nil
             let all = if let queue { try search().run(shards, keeping: .all(queue)) } else { list }
             if format != .table { try requireAllShards(all.metadata) }
-            if all.withoutConsent != nil { try all.metadata.requireCurrentConsents() }
+            if all.withoutConsent != nil { try requireAllOptOuts(all.metadata) }
             let body = try queue?.body(header: all.header, self)
             reportExport(request, principal, rows: min(limit, all.shown.customers))
             return export(
