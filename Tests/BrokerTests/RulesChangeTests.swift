@@ -145,6 +145,11 @@ extension TransportTests {
                 try WebResponse.fetch("\(address)/metrics").body.contains("\nrfmd_config_last_reload_successful 0\n")
             }
             #expect(try !lastReloadFailed())
+            // A mistake that nobody reloads would stop the next start.
+            try "wokers: 2\n".write(toFile: daemon.configuration, atomically: true, encoding: .utf8)
+            try wait(for: "the problem", seconds: 30, context: daemon.log.suffix(2_000).description) {
+                try WebResponse.fetch("\(address)/metrics").body.contains(#"{kind="configuration_invalid"} 1"#)
+            }
             for (broken, reason) in [
                 (yaml("warnings: [{ name: odd, when: \"orders(90d) <\" }]"), "rfmd.yaml:"),
                 (yaml("money: { currency: JPY }"), "money.currency cannot change from USD to JPY"),

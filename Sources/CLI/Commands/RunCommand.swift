@@ -12,9 +12,12 @@ enum RunCommand {
         configuration.settings.log.apply()
         let step = NextStep("start the cockpit in another terminal", invocation.suggestedCommand(["cockpit"]))
         let allowsRebuild = invocation.flags.contains("rebuild")
-        return DaemonProcess(
+        let daemon = DaemonProcess(
             configuration, allowsRebuild: allowsRebuild, on: ProcessHost(),
             findRepair: RepairChoice.finder(configuration, invocation), onReady: { step.show(afterMachineOutput: true) }
-        ).run()
+        )
+        let fileCheck = ConfigurationCheck(configuration)
+        daemon.otherServices = { ([], fileCheck.problems) }
+        return daemon.run()
     }
 }

@@ -1,17 +1,17 @@
 // Reads the configuration again when it changes on the disk. A cockpit that has its own process needs the playbooks' costs
-// for their results, the rules as the base of edits, and the whole configuration for uploads. `rfmd serve` only needs to
-// know whether its next start would fail.
+// for their results, the rules as the base of edits, and the whole configuration for uploads. The health only needs to
+// know whether the next start would fail.
 import Config
 import Glibc
 import Settings
 
-package struct ConfigurationWatcher {
+package struct ConfigurationWatcher: Sendable {
     private let path: String
     /// The file and its format files, and their revisions when they were last read.
     private var files: ConfigurationFiles
     private var revisions: [[Int]?] = []
     /// Whether the file could not be loaded after its latest change.
-    package private(set) var isInvalid = false
+    private(set) var isInvalid = false
 
     package init(_ running: Configuration) { (path, files) = (running.settings.file, running.settings.files) }
 

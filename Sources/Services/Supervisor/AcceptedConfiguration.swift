@@ -8,7 +8,6 @@ import Folders
 import Hosting
 import Model
 import Processes
-import Reporting
 import Settings
 import Synchronization
 import Telemetry
@@ -32,7 +31,6 @@ final class AcceptedConfiguration {
         let configuration: Mutex<Configuration>
         /// Lets commands use the configuration too.
         private let offer: Mutex<MemoryFile?>
-        let isFileInvalid = Atomic(false)
         /// The errors of the secrets that could not be read when the configuration was accepted.
         let awaitedSecrets: Mutex<[String]>
 
@@ -58,7 +56,6 @@ final class AcceptedConfiguration {
     /// The services that have yet to apply the accepted file, and what the others have said.
     private var remaining: [HostedService] = []
     private var notes: [String] = []
-    private var watcher: ConfigurationWatcher
 
     private static let patienceMilliseconds: Int64 = 15_000
 
@@ -66,7 +63,6 @@ final class AcceptedConfiguration {
         value = Value(configuration)
         self.services = services
         self.logger = logger
-        watcher = ConfigurationWatcher(configuration)
     }
 
     var current: Configuration { latest() }
@@ -75,21 +71,6 @@ final class AcceptedConfiguration {
     var isReloading: Bool { !requests.isEmpty }
 
     func reload(for request: ReloadRequest) { requests.append(request) }
-
-    /// Looks whether the file on the disk has changed, and can still be loaded.
-    func watchFile() {
-        _ = watcher.change()
-        value.isFileInvalid.store(watcher.isInvalid, ordering: .relaxed)
-    }
-
-    /// Any thread may call the result. The problem quotes no line of the file, because everybody may read the health.
-    var problems: @Sendable () -> [HealthProblem] {
-        { [value] in
-            guard value.isFileInvalid.load(ordering: .relaxed) else { return [] }
-            let text = "the configuration file is missing or invalid, so rfmd would not start again"
-            return [HealthProblem(.configurationInvalid, text, remedy: "correct what 'rfmd validate' shows")]
-        }
-    }
 
     /// Takes at most one step. The caller starts the services that are due between two calls.
     func poll() {

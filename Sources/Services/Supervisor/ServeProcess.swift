@@ -39,6 +39,7 @@ package final class ServeProcess {
     private let jobs: NightlyJobs
     private let undo: UndoJob
     private let accepted: AcceptedConfiguration
+    private let fileCheck: ConfigurationCheck
     private let settings: ServedSettings
     /// Only the first start of the daemon may accept a loss.
     private var allowsRebuild: Bool
@@ -64,6 +65,7 @@ package final class ServeProcess {
         receiver = HostedService(.receiver, quietLogger, board)
         services = HostedServices(daemon: daemon, cockpit: cockpit, sender: sender, receiver: receiver)
         accepted = AcceptedConfiguration(configuration, services, logger)
+        fileCheck = ConfigurationCheck(configuration)
         jobs = NightlyJobs(logger)
         settings = ServedSettings(accepted: accepted.latest, jobs)
         undo = UndoJob(services, board, jobs, logger)
@@ -83,7 +85,6 @@ package final class ServeProcess {
             if TrustedClock.monotonic() < nextReportAt { continue }
             nextReportAt = TrustedClock.monotonic() + 1_000
             report()
-            accepted.watchFile()
             // A backup does not need the daemon, and deletes expired ones. The daemon polls for the fit.
             if configuration.settings.backup.folder != nil { jobs.poll(.backup, configuration) }
             if TrustedClock.monotonic() < nextTrimAt || configuration.settings.keepsFreedMemory { continue }
@@ -120,11 +121,11 @@ package final class ServeProcess {
         guard daemon.isDueToStart, !undo.isRunning else { return standInForDaemon() }
         standIn = nil
         let (allowsRebuild, others) = (exchange(&allowsRebuild, with: false), [cockpit, sender, receiver])
-        startIfDue(daemon) { [hooks, daemon, services, jobs, fileProblems = accepted.problems] configuration, host in
+        startIfDue(daemon) { [hooks, daemon, services, jobs, fileCheck] configuration, host in
             let process = DaemonProcess(
                 configuration, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
-            process.otherServices = { (ServeProcess.checks(of: others), services.problems + fileProblems()) }
+            process.otherServices = { (ServeProcess.checks(of: others), services.problems + fileCheck.problems) }
             (process.makesBackups, process.sharedJobs) = (true, jobs)
             process.restartForNewInputs(with: daemon.restart)
             return process.run()
@@ -178,8 +179,8 @@ package final class ServeProcess {
 
     private func standInForDaemon() {
         guard daemon.problem != nil else { return }
-        let status: @Sendable () -> ServiceStatus = { [services, fileProblems = accepted.problems] in
-            var status = ServiceStatus(problems: services.problems + fileProblems())
+        let status: @Sendable () -> ServiceStatus = { [services, fileCheck] in
+            var status = ServiceStatus(problems: services.problems + fileCheck.problems)
             status.daemon.failedChecks = ServeProcess.checks(of: services.all).compactMap(\.failure)
             return status
         }
