@@ -143,6 +143,15 @@ systemctl start rfmd-fit.service
 within logged rfmd-fit "stays in force"
 ok
 
+now="the timer's unit publishes a refit that is due"
+# The daemon does not reload this rule, so only the unit sees that the fit lacks its percentile.
+cp /etc/rfmd/rfmd.yaml /test/before-refit.yaml
+echo 'tags: [{ name: top, when: "spend(200d) > percentile(spend(200d), 77)" }]' >> /etc/rfmd/rfmd.yaml
+systemctl start rfmd-fit.service
+within logged rfmd-fit "Published the fit"
+cat /test/before-refit.yaml > /etc/rfmd/rfmd.yaml
+ok
+
 now="the monthly report is mailed, and its timer is off until it is enabled"
 is "$(systemctl is-enabled rfmd-report.timer || true)" disabled
 within reports
