@@ -53,6 +53,15 @@ class Watchman(http.server.BaseHTTPRequestHandler):
         pass
 
 
+def test_the_problem_of_a_missing_format_ends_when_its_file_arrives(shop: Shop) -> None:
+    shop.start()
+    till = shop.other_folder / "till.yaml"
+    shop.configure(inputs=shop.settings["inputs"] + [{"topic": "till", "format": str(till)}])
+    shop.wait_for("the problem", lambda: "configuration_invalid" in health(shop))
+    till.write_text(shop.shell("rfmd formats woocommerce"))
+    shop.wait_for("the end of the problem", lambda: "configuration_invalid" not in health(shop))
+
+
 def test_the_heartbeat_stops_while_there_is_a_problem(shop: Shop) -> None:
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Watchman)
     server.calls = []

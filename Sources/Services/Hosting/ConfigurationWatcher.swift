@@ -19,7 +19,8 @@ package struct ConfigurationWatcher: Sendable {
     /// which case the daemon rejects it too.
     package mutating func change() -> Configuration? {
         let current = files.texts.keys.sorted().map(Self.revision)
-        guard exchange(&revisions, with: current) != current else { return nil }
+        // The correction may be in a file that only the invalid text names.
+        guard exchange(&revisions, with: current) != current || isInvalid else { return nil }
         let changed = try? Configuration.load(path, usesTopics: false)
         (files, isInvalid) = (changed?.settings.files ?? files, changed == nil)
         return changed
