@@ -57,7 +57,7 @@ function backupsCard({ makes_backups: isOn, last_backup: time }) {
     confirmWithPassword({ title, text: t('backups.text'), action: title }, async values => {
       const { name, isNew, blob } = await ask('settings/backup', {}, values);
       save(name, blob);
-      note(isNew ? t('backups.made') : t('backups.earlier', { time: made }));
+      note(t(isNew ? 'backups.made' : 'backups.earlier'));
       renew();
     });
   const last = line(t('backups.last'), made, button(title, download));

@@ -93,7 +93,17 @@ package final class NightlyJobs: Sendable {
         let child: ChildProcess?? = state.withLock { state in
             state.children[job] != nil || state.isStopping ? nil : .some(start(job, settings, &state))
         }
-        return child.map { $0.map { finish(job, $0, settings) { _ in } } ?? false }
+        let hasSucceeded = child.map { $0.map { finish(job, $0, settings) { _ in } } ?? false }
+        // The fit has a scheduler that repeats it. A failed backup stays in the health until one succeeds.
+        if job == .backup && hasSucceeded == false { repeatLater(job) }
+        return hasSucceeded
+    }
+
+    private func repeatLater(_ job: NightlyJob) {
+        state.withLock { state in
+            state.succeededAt[job] = .min
+            if !state.isStopping { state.notBefore[job] = TrustedClock.monotonic() + Self.retryMilliseconds }
+        }
     }
 
     static func latestTime(atHour hour: Int64, notAfter now: Int64, in zone: ZoneTable) -> Int64 {

@@ -50,8 +50,9 @@ final class ServedSettings: ShopSettings {
         let settings = accepted().settings
         let folder = BackupFolder(settings)
         guard folder.path != nil else { throw Problem(code: .turnedOff, "backup.folder is not set") }
-        let isNew = jobs.runNow(.backup, settings) == true
-        if let newest = folder.newest { return (newest, isNew) }
+        let earlier = folder.newest
+        _ = jobs.runNow(.backup, settings)
+        if let newest = folder.newest { return (newest, newest != earlier) }
         throw Problem(code: .failed, folder.failure.text ?? "the first backup is still being made")
     }
 
