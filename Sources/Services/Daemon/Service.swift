@@ -208,10 +208,11 @@ package final class Service: Sendable {
         }
     }
 
-    /// Nil if there are no playbooks, and no restore has paused the marketing destinations.
+    /// Nil if there are no playbooks, and no pause concerns the marketing destinations or the lists of people to contact.
     var areActionsPaused: Bool? {
-        if fits.current?.pause.holdsMarketing == true { return true }
-        return edited.compiled.rules.playbooks.isEmpty ? nil : fits.current?.pause.isPaused ?? false
+        let (pause, compiled) = (fits.current?.pause, edited.compiled)
+        if pause?.holdsMarketing == true || pause?.isPaused == true && compiled.version.keepsContacts { return true }
+        return compiled.rules.playbooks.isEmpty ? nil : false
     }
 
     var fitStatus: FitStatus? {

@@ -144,6 +144,8 @@ extension Cockpit {
         let (rules, parameters) = (try AllShards(shards).activeRules(), CampaignRequest(request: request))
         try parameters.requireEmptyBody()
         let sending = try OneOffSending(request, principal, self, rules.version)
+        // A campaign whose file cannot be downloaded would only use up its name.
+        if sending == nil { try requireAllOptOuts(shards.query { _ in }) }
         let holdout = try parameters.holdout()
         let changes = try parameters.changes(currencyExponent: rules.rules.currencyExponent)
         let identifier = sending == nil ? name : SentCampaign.playbook(for: name)

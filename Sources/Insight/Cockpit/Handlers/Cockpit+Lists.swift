@@ -102,8 +102,8 @@ extension Cockpit {
     /// An export of people to contact leaves rfmd, where neither a later opt-out nor the page's warning reaches it.
     func requireAllOptOuts(_ metadata: QueryMetadata) throws(Problem) {
         try metadata.requireCurrentConsents()
-        guard options.recentProblems().contains(.actionsPaused) else { return }
-        throw Problem(503, "a repair may have lost opt-outs", "send them again, and resume the actions")
+        guard options.health().problems.contains(where: { $0.kind == .actionsPaused }) else { return }
+        throw Problem(503, "a repair may have lost opt-outs", "send them again, and run 'rfmd resume'")
     }
 
     private func initialLoad(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
