@@ -4,11 +4,10 @@ import contextlib
 import sqlite3
 import time
 
-from host import query_log
 from preload import build_library
 from served_shop import Shop, expect, expect_words
 from silence import HOUR, instant
-from wrong_files import KNOWN, await_totals, matching, open_shop, send, table, undo, upload_wrong_file
+from wrong_files import KNOWN, await_totals, interrupt_upload, matching, open_shop, send, table, undo, upload_wrong_file
 
 LARGE = [f"stranger-{number % 500}" for number in range(8_000)]
 
@@ -41,12 +40,7 @@ def test_only_other_answers_make_a_new_import(shop: Shop) -> None:
 
 
 def test_other_answers_continue_an_unfinished_import(shop: Shop) -> None:
-    manager, text = open_shop(shop, destinations=[]), table(*LARGE * 3)
-    manager.confirm(manager.read(manager.store({"wrong.csv": text})))
-    requests = "SELECT 1 FROM partitions WHERE topic = 'rfm.requests' AND next > 0"
-    shop.wait_for("the first records", lambda: query_log(shop.data, requests), every=0.002)
-    shop.kill()
-    shop.start()
+    text = interrupt_upload(open_shop(shop, destinations=[]))
     send(shop, text, "--earlier missing=cancel")
     undo(shop)
     expect(shop.totals(), shop.ledger.totals())

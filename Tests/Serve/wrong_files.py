@@ -61,6 +61,26 @@ def open_shop(shop: Shop, **changes: object) -> Uploader:
     return Uploader(shop)
 
 
+def interrupt_upload(manager: Uploader) -> str:
+    """Kills and restarts rfmd when it has sent part of a file, and returns that file. A late kill is tried again."""
+    shop, rows = manager.shop, 32_000
+    text = table(*(f"stranger-{number % 500}" for number in range(rows)))
+
+    def sent() -> int:
+        return query_log(shop.data, "SELECT total(next) FROM partitions WHERE topic = 'rfm.requests'")[0][0]
+
+    for _ in range(10):
+        before = sent()
+        manager.confirm(manager.read(manager.store({"wrong.csv": text})))
+        shop.wait_for("the first records", lambda before=before: sent() > before, every=0.002)
+        shop.kill()
+        shop.start()
+        if sent() - before < rows:
+            return text
+        undo(shop)
+    raise AssertionError("every kill came after the last row")
+
+
 def upload_wrong_file(manager: Uploader) -> None:
     manager.upload({"wrong.csv": table(KNOWN, "stranger", "stranger")})
     manager.shop.wait_for("the wrong tiers", lambda: {(KNOWN, "second"), ("stranger", "second")} <= set(
@@ -401,13 +421,7 @@ def test_answers_and_sales_without_a_customer_are_forgotten(shop: Shop) -> None:
 
 def test_a_sending_that_broke_off_and_its_repetition_go_together(shop: Shop) -> None:
     manager = open_shop(shop, destinations=[])
-    files = {"wrong.csv": table(*(f"stranger-{number % 500}" for number in range(8_000)))}
-    manager.confirm(manager.read(manager.store(files)))
-    requests = "SELECT 1 FROM partitions WHERE topic = 'rfm.requests' AND next > 0"
-    shop.wait_for("the first records", lambda: query_log(shop.data, requests), every=0.002)
-    shop.kill()
-    shop.start()
-    manager.upload(files)
+    manager.upload({"wrong.csv": interrupt_upload(manager)})
     undo(shop)
     expect(manager.call("GET", "")["undo"], None)
     await_totals(shop, shop.ledger.totals())
