@@ -61,32 +61,35 @@ import Worker
     /// moment on a busy machine, and aborts the process.
     @Test(.enabled(if: TestMode.isLong, "it is slow: run `make long`"))
     func closingJustAfterTheFirstMessageDoesNotAbort() throws {
-        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
-        defer { rd_kafka_destroy(host) }
-        // A mock cluster draws producer ids at random, so a shared one would give the same id to two threads.
-        let clusters: [OpaquePointer] = try (0..<16).map { _ in try #require(rd_kafka_mock_cluster_new(host, 1)) }
-        defer { for cluster in clusters { rd_kafka_mock_cluster_destroy(cluster) } }
         let closed = Mutex(0)
-        for (thread, cluster) in clusters.enumerated() {
-            rd_kafka_mock_topic_create(cluster, "t", 2, 1)
-            let options = ClientOptions(
-                bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
-                instance: "a")
+        for _ in 0..<16 {
             Thread.detachNewThread {
                 for delay: useconds_t in stride(from: 0, to: 1_500, by: 15) {
-                    #expect(throws: Never.self) {
-                        let producer = try TransactionalProducer(options, name: "a-\(thread)", messageBytes: 1 << 20)
-                        defer { producer.close() }
-                        try producer.initialize { false }
-                        _ = try commitToBothPartitions(producer)
-                        try produceToBothPartitions(producer)
-                        usleep(delay)
-                    }
+                    #expect(throws: Never.self) { try closeProducer(after: delay) }
                     closed.withLock { $0 += 1 }
                 }
             }
         }
         try wait(for: "every producer to close", seconds: 600) { closed.withLock { $0 } == 1_600 }
+    }
+
+    /// Each producer gets its own mock cluster. A cluster draws producer ids at random, and if an id repeats, it takes
+    /// the new producer's first message for a duplicate.
+    private func closeProducer(after delay: useconds_t) throws {
+        let host = try #require(rd_kafka_new(RD_KAFKA_PRODUCER, rd_kafka_conf_new(), nil, 0))
+        defer { rd_kafka_destroy(host) }
+        let cluster = try #require(rd_kafka_mock_cluster_new(host, 1))
+        defer { rd_kafka_mock_cluster_destroy(cluster) }
+        rd_kafka_mock_topic_create(cluster, "t", 2, 1)
+        let options = ClientOptions(
+            bootstrap: String(cString: try #require(rd_kafka_mock_cluster_bootstraps(cluster))), group: "shop",
+            instance: "a")
+        let producer = try TransactionalProducer(options, name: "a-0", messageBytes: 1 << 20)
+        defer { producer.close() }
+        try producer.initialize { false }
+        _ = try commitToBothPartitions(producer)
+        try produceToBothPartitions(producer)
+        usleep(delay)
     }
 
     private func produceToBothPartitions(_ producer: TransactionalProducer) throws {
