@@ -108,6 +108,22 @@ extension TransportTests {
                     .hasSuffix("22 dead letters: 20 unknown_currency, 2 not_json; 21 replayed\n"))
         }
 
+        @Test func aDismissedDeadLetterIsReplayedOnlyByForce() throws {
+            let shop = try Shop("dlq-dismiss")
+            try shop.sendRejectedRecords(2)
+            try shop.drain(3, withRate: false)
+            func output(_ arguments: String...) throws -> String { try shop.dlq(arguments).outputText }
+            #expect(try output("dismiss", "--all", "--dry-run") == "3 dead letters would be dismissed\n")
+            #expect(try output("dismiss", "--reason", "not_json") == "1 dead letter dismissed\n")
+            #expect(try output("dismiss", "--reason", "not_json", "--json") == "{\"dismissed\":0,\"dry_run\":false}\n")
+            #expect(try output("list").hasSuffix("1 not_json; 0 replayed, 1 dismissed\n"))
+            #expect(
+                try output("replay", "--all", "--json")
+                    == "{\"replayed\":2,\"dry_run\":false,\"skipped\":{\"dismissed\":1}}\n")
+            #expect(try output("replay", "--reason", "not_json", "--force") == "1 dead letter replayed\n")
+            #expect(try output("list").hasSuffix("1 not_json; 3 replayed\n"))
+        }
+
         @Test func aRebuildSupersedesTheDeadLettersThatItReadsAgain() throws {
             let shop = try Shop("dlq-rebuild")
             try shop.sendRejectedRecords(2)

@@ -379,10 +379,11 @@ package enum OptionTable {
         campaigns,
         report,
         CommandSpec(
-            "dlq", "inspect dead letters, and replay them to their input topics", group: .operations,
+            "dlq", "inspect dead letters, and replay or dismiss them", group: .operations,
             details: """
                 'list' prints one line per dead letter, and 'show' prints dead letters in full. 'replay' resends them \
-                to their input topics, where they are processed like any other record.
+                to their input topics, where they are processed like any other record. 'dismiss' gives up those that \
+                cannot be repaired, so that a replay skips them.
 
                 Each dead letter is replayed exactly once, even if the command is interrupted or run again. Fix the \
                 cause of the rejection first, because a record that is rejected again becomes a new dead letter. A \
@@ -390,18 +391,18 @@ package enum OptionTable {
                 """,
             options: [
                 config,
-                Option("reason", "NAME", help: "only dead letters with this reason (for list and replay)"),
-                Option("input", "TOPIC", help: "only dead letters from this input (for list and replay)"),
-                Option("all", help: "all dead letters (for replay)"),
-                Option("dry-run", help: "show what would be sent without sending it (for replay)"),
+                Option("reason", "NAME", help: "only dead letters with this reason (not for show)"),
+                Option("input", "TOPIC", help: "only dead letters from this input (not for show)"),
+                Option("all", help: "all dead letters (for replay and dismiss)"),
+                Option("dry-run", help: "only count them (for replay and dismiss)"),
                 Option(
                     "force",
                     help:
-                        "also send superseded dead letters, which may be counted twice, and those that refer to an erased id (for replay)"
+                        "also send superseded dead letters, which may be counted twice, dismissed ones, and those that refer to an erased id (for replay)"
                 ),
                 Option("value", help: "print only the record's value, byte for byte (for show)"),
                 Option("json", help: "print JSON, one object per line"),
-            ], operands: "list|show|replay [PARTITION:OFFSET...]", operandCount: 1...10_000),
+            ], operands: "list|show|replay|dismiss [PARTITION:OFFSET...]", operandCount: 1...10_000),
         edits, backup, restore, undo, recount, resume, erase, merge,
         CommandSpec(
             "bench", "run benchmarks on this machine", group: .operations,

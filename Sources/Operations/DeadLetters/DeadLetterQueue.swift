@@ -1,5 +1,6 @@
-// Reads the dead-letter topic, which holds dead letters and the markers that replays and recounts write. A replay
-// resends a dead letter to its input. A recount (`rfmd recount`) deletes all state, so that the inputs are read again.
+// Reads the dead-letter topic, which holds dead letters and the markers that replays, dismissals and recounts write. A
+// replay resends a dead letter to its input. A recount (`rfmd recount`) deletes all state, so that the inputs are read
+// again.
 import Codec
 import Offline
 import Worker
@@ -50,6 +51,8 @@ package struct StoredDeadLetter {
     package var offset: Int64
     /// Whether the record has been resent to its input.
     package var isReplayed: Bool
+    /// Whether an operator has given the record up, so that a replay skips it.
+    package var isDismissed = false
     /// Why the dead letter is obsolete, if rfmd has since read its record again. Always nil for a replayed dead letter.
     package var supersededBy: Supersession.Cause?
 
@@ -86,6 +89,8 @@ package final class DeadLetterQueue {
     /// The header that identifies a replay marker. Its value is the offset of the replayed dead letter, which is in the
     /// same partition.
     static let replayedHeader = DeadLetter.headerPrefix + "replayed"
+    /// The same for the marker of a dismissal.
+    private static let dismissedHeader = DeadLetter.headerPrefix + "dismissed"
 
     package let topic: String
     private let reader: any TopicReader
@@ -94,6 +99,7 @@ package final class DeadLetterQueue {
     /// The end offset of each partition.
     private var endOffsets: [Int64] = []
     private(set) var replayed: Set<DeadLetterID> = []
+    private var dismissed: Set<DeadLetterID> = []
     private var supersession: Supersession
     private let onWait: (String) -> Void
 
@@ -114,10 +120,12 @@ package final class DeadLetterQueue {
         for partition in 0..<partitions {
             try read(partition) { record throws(TransportFailure) in
                 self.supersession.add(record, at: DeadLetterID(partition: partition, offset: record.offset))
-                guard record.errorHeader("reason") == nil,
-                    let replayed = record.header(DeadLetterQueue.replayedHeader).flatMap({ Int64($0) })
-                else { return }
-                self.replayed.insert(DeadLetterID(partition: partition, offset: replayed))
+                guard record.errorHeader("reason") == nil else { return }
+                func marked(by header: String) -> DeadLetterID? {
+                    record.header(header).flatMap { Int64($0) }.map { DeadLetterID(partition: partition, offset: $0) }
+                }
+                if let id = marked(by: DeadLetterQueue.replayedHeader) { self.replayed.insert(id) }
+                if let id = marked(by: DeadLetterQueue.dismissedHeader) { self.dismissed.insert(id) }
             }
         }
         do throws(TransportFailure) {
@@ -143,7 +151,21 @@ package final class DeadLetterQueue {
     private func deadLetter(_ record: CopiedRecord, at id: DeadLetterID) -> StoredDeadLetter? {
         guard var deadLetter = StoredDeadLetter(record, at: id, isReplayed: replayed.contains(id)) else { return nil }
         if !deadLetter.isReplayed { deadLetter.supersededBy = supersession.cause(for: deadLetter, replayed: replayed) }
+        deadLetter.isDismissed = !deadLetter.isReplayed && dismissed.contains(id)
         return deadLetter
+    }
+
+    /// Marks dead letters as dismissed, and returns once the markers are stored. A repeated marker does no harm.
+    package func dismiss(_ ids: [DeadLetterID], with producer: any PlainSink) throws(TransportFailure) {
+        for id in ids {
+            let marker = RecordHeader(DeadLetterQueue.dismissedHeader, String(id.offset))
+            try [UInt8]().withUnsafeBufferPointer { empty throws(TransportFailure) in
+                try producer.send(
+                    to: TopicPartition(topic: topic, partition: id.partition), key: nil, value: .init(empty),
+                    headers: [marker], timestamp: nil)
+            }
+        }
+        try producer.flush()
     }
 
     package func close() {

@@ -12,6 +12,7 @@ import Worker
 package final class DeadLetterReplay {
     package enum Skipped: String, CaseIterable {
         case replayedBefore = "already replayed"
+        case dismissed = "dismissed; use --force to replay it all the same"
         case recounted = "superseded: a recount has read its record again"
         case rebuilt = "superseded: a rebuild has read its record again; use --force if the rebuild rejected it too"
         case otherDeadLetter = "superseded: another dead letter for the same record is newer or has been replayed"
@@ -100,6 +101,7 @@ package final class DeadLetterReplay {
 
     private func plan(_ deadLetter: StoredDeadLetter) throws(TransportFailure) -> Plan {
         if deadLetter.isReplayed { return .skip(.replayedBefore) }
+        if deadLetter.isDismissed && !isForced { return .skip(.dismissed) }
         if let cause = deadLetter.supersededBy, !isForced {
             switch cause {
             case .recount: return .skip(.recounted)

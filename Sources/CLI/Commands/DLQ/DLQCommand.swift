@@ -1,4 +1,5 @@
-// `rfmd dlq list|show|replay` inspects dead letters, and resends them once the cause of their rejection is fixed.
+// `rfmd dlq list|show|replay|dismiss` inspects dead letters, resends them once the cause of their rejection is fixed,
+// and gives up those that cannot be repaired.
 import Codec
 import Config
 import DeadLetters
@@ -19,12 +20,13 @@ struct DLQCommand {
     /// The options that each action accepts in addition to --config and --json.
     private static let options: [String: Set<String>] = [
         "list": ["reason", "input"], "show": ["value"], "replay": ["reason", "input", "all", "dry-run", "force"],
+        "dismiss": ["reason", "input", "all", "dry-run"],
     ]
 
     static func run(_ invocation: Invocation) throws {
         let action = invocation.operands[0]
         guard let options = DLQCommand.options[action] else {
-            throw invocation.misuse("'\(action)' is not one of list, show, replay")
+            throw invocation.misuse("'\(action)' is not one of list, show, replay, dismiss")
         }
         if let other = invocation.givenOptions.subtracting(options).subtracting(["config", "json"]).min() {
             throw invocation.misuse("\(action) has no option --\(other)")
@@ -50,11 +52,11 @@ struct DLQCommand {
             }
         default:
             if ids.isEmpty && !hasFilter {
-                throw invocation.misuse("replay needs dead letter ids, --reason, --input or --all")
+                throw invocation.misuse("\(action) needs dead letter ids, --reason, --input or --all")
             }
             if !ids.isEmpty && hasFilter {
                 throw invocation.misuse(
-                    "replay takes either dead letter ids or a filter (--reason, --input, --all), not both")
+                    "\(action) takes either dead letter ids or a filter (--reason, --input, --all), not both")
             }
         }
         if let reason = invocation.value("reason"), !RejectionReason.allCases.contains(where: { $0.name == reason }) {
@@ -72,6 +74,7 @@ struct DLQCommand {
                 switch action {
                 case "list": try command.list()
                 case "show": try command.show()
+                case "dismiss": try command.dismiss()
                 default: try command.replay()
                 }
             command.output.flush()
@@ -159,7 +162,7 @@ struct DLQCommand {
     private func list() throws(TextFailure) -> NextStep {
         var latest: DeadLetterID?
         var counts: [String: Int] = [:]
-        var (replayed, hidden) = (0, 0)
+        var (replayed, dismissed, hidden) = (0, 0, 0)
         let erased = try erasedDeadLetters()
         try withQueue { (queue, _) throws(TransportFailure) in
             try forEachSelected(queue) { (deadLetter) throws(TransportFailure) in
@@ -168,7 +171,7 @@ struct DLQCommand {
                     return
                 }
                 counts[deadLetter.reason, default: 0] += 1
-                latest = deadLetter.id
+                if deadLetter.isDismissed { dismissed += 1 } else { latest = deadLetter.id }
                 if deadLetter.isReplayed { replayed += 1 }
                 if isJSON {
                     DeadLetterText.appendJSON(deadLetter, includesContents: false, to: output.buffer)
@@ -182,7 +185,7 @@ struct DLQCommand {
         if counts.isEmpty, let input = invocation.value("input"), !isInput(input) {
             printError("rfmd dlq: '\(input)' is not a configured input, and has no dead letters\n")
         }
-        if !isJSON { DeadLetterText.appendTotals(counts, replayed: replayed, to: output.buffer) }
+        if !isJSON { DeadLetterText.appendTotals(counts, replayed: replayed, dismissed: dismissed, to: output.buffer) }
         guard let latest else { return invocation.topCustomersStep }
         return NextStep("look at a dead letter", invocation.suggestedCommand(["dlq", "show", "\(latest)"]))
     }
@@ -231,7 +234,7 @@ struct DLQCommand {
                     isForced: invocation.flags.contains("force")
                 ) {
                     // Do not list dead letters that need no action, because there may be a lot of them.
-                    if ![.replayedBefore, .recounted, .otherDeadLetter].contains($1) {
+                    if ![.replayedBefore, .dismissed, .recounted, .otherDeadLetter].contains($1) {
                         printError("rfmd dlq: skipped \($0.id): \($1.rawValue)\n")
                     }
                 }
@@ -254,6 +257,25 @@ struct DLQCommand {
             "replay them",
             invocation.suggestedCommand(
                 ["dlq"] + invocation.operands, keeping: ["config", "reason", "input", "all", "force"]))
+    }
+
+    private func dismiss() throws(TextFailure) -> NextStep {
+        let isDryRun = invocation.flags.contains("dry-run")
+        var open: [DeadLetterID] = []
+        try withQueue { (queue, _) throws(TransportFailure) in
+            try forEachSelected(queue) { deadLetter in
+                // A rebuild may have rejected the record again, so its dead letter may still wait for a decision.
+                let isSettled = deadLetter.isReplayed || deadLetter.supersededBy.map { $0 != .rebuild } == true
+                if !isSettled && !deadLetter.isDismissed { open.append(deadLetter.id) }
+            }
+            if !isDryRun { try queue.dismiss(open, with: client.producer(name: "dlq")) }
+        }
+        let text = "\(DeadLetterText.countText(open.count)) \(isDryRun ? "would be " : "")dismissed"
+        output.buffer.append(text: (isJSON ? "{\"dismissed\":\(open.count),\"dry_run\":\(isDryRun)}" : text) + "\n")
+        guard isDryRun else { return NextStep("see what remains", invocation.suggestedCommand(["dlq", "list"])) }
+        return NextStep(
+            "dismiss them",
+            invocation.suggestedCommand(["dlq"] + invocation.operands, keeping: ["config", "reason", "input", "all"]))
     }
 
     private func summarize(_ replayed: Int, _ skipped: [DeadLetterReplay.Skipped: Int], _ isDryRun: Bool) {

@@ -20,19 +20,22 @@ package enum DeadLetterText {
     }
 
     /// Appends the summary line of `rfmd dlq list`, with the number of dead letters for each reason.
-    package static func appendTotals(_ counts: [String: Int], replayed: Int, to buffer: ByteBuffer) {
+    package static func appendTotals(_ counts: [String: Int], replayed: Int, dismissed: Int = 0, to buffer: ByteBuffer)
+    {
         let reasons = counts.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
             "\($0.value) \(ShellText.escaped($0.key))"
         }
         let total = counts.values.reduce(0, +)
         buffer.append(
             text:
-                "\(countText(total))\(total == 0 ? "" : ": " + reasons.joined(separator: ", ")); \(replayed) replayed\n"
+                "\(countText(total))\(total == 0 ? "" : ": " + reasons.joined(separator: ", ")); \(replayed) replayed"
+                + (dismissed > 0 ? ", \(dismissed) dismissed\n" : "\n")
         )
     }
 
     private static func status(_ deadLetter: StoredDeadLetter) -> String {
-        deadLetter.isReplayed ? " (replayed)" : deadLetter.supersededBy != nil ? " (superseded)" : ""
+        if deadLetter.isDismissed { return " (dismissed)" }
+        return deadLetter.isReplayed ? " (replayed)" : deadLetter.supersededBy != nil ? " (superseded)" : ""
     }
 
     static func countText(_ count: Int) -> String { count.counted("dead letter") }
@@ -68,7 +71,7 @@ package enum DeadLetterText {
         buffer.append(contentsOf: ",\"message\":")
         buffer.appendJSON(deadLetter.message)
         buffer.append(text: ",\"truncated\":\(deadLetter.isTruncated),\"replayed\":\(deadLetter.isReplayed)")
-        buffer.append(text: ",\"superseded\":\(deadLetter.supersededBy != nil)")
+        buffer.append(text: ",\"superseded\":\(deadLetter.supersededBy != nil),\"dismissed\":\(deadLetter.isDismissed)")
         buffer.appendMember("key", deadLetter.record.key)
         if includesContents {
             buffer.appendMember(headers: deadLetter.originalHeaders)
