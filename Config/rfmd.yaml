@@ -46,6 +46,7 @@ outputs:
   topics: { tier: rfm.tier-changes, lifecycle: rfm.lifecycle-changes, warnings: rfm.churn-warnings }
   format: structured
 snapshots: { folder: /var/lib/rfmd/snapshots, every: 5m, keep: 2 }   # add 'in_kafka: true' so that any instance can take over
+# services: [daemon, cockpit]   # one health for all instances, and rules that never go back by accident; see docs/operate/group.md
 # limits: { customers_per_shard: 2000000, bytes_per_shard: 512MiB }   # per partition; defaults: 100000000 customers, no byte limit
 workers: 1
 emit_from: first-start

@@ -21,7 +21,7 @@ SECTIONS = {
     "outputs": "outputs emit_from",
     "destinations": "deliver destinations",
     "operation": "http heartbeat log snapshots backup limits workers partitions",
-    "kafka": "kafka instance schema_registry",
+    "kafka": "kafka instance services schema_registry",
 }
 # The page only names the keys within these, because it explains them elsewhere or links to the mapping language.
 SUMMARISED = {"inputs.kind", "inputs.fields", "inputs.events", "scores.frequency", "scores.monetary"}

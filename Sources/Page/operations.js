@@ -13,7 +13,10 @@ const REMEDIES = {
   clock_leapt: 'resume --clock-is-right',
   state_ahead: 'recount --keep-orders',
   service_stopped: 'reload',
+  service_absent: 'status',
   shards_unserved: 'status',
+  group_unknown: 'status',
+  lag_high: 'status',
   snapshot_copies_failing: 'status',
   secret_missing: 'status',
   pull_failed: 'status',
@@ -28,6 +31,9 @@ const REMEDIES = {
   actions_paused: 'resume',
   reload_rejected: 'reload',
   configuration_invalid: 'validate',
+  topics_invalid: 'status',
+  inputs_differ: 'status',
+  rules_differ: 'status',
   edits_left_out: 'edits',
   fit_outdated: 'status',
 };
@@ -89,12 +95,12 @@ function troubles(x) {
  * Puts one kind of the server's problems into the page's words, with the figures that the response has for it.
  * @type {(kind: string, x: Object, texts: string[]) => Array[]}
  */
-function details(kind, { daemon: d, sources, delivery }, texts) {
+function details(kind, { daemon: d, sources, delivery, instances }, texts) {
   const why = texts.join('; ');
   switch (kind) {
-    case 'lag_high':
-      return [['late', t('trouble.late.why', { n: d.lag_records }), rfmd('top'), { x: span(d.lag_seconds) }]];
     case 'memory_nearly_full': {
+      // In a group, the figures may be those of another instance.
+      if (instances) return [[kind, why, null, {}]];
       const used = t('of', { a: size(d.memory_bytes), b: size(d.memory_limit_bytes) });
       return [['full', used, null, { x: pct(d.memory_bytes / d.memory_limit_bytes) }]];
     }
@@ -130,7 +136,7 @@ function settingsLink() {
 const advice = ([name, why, text, words]) =>
   h(
     'li',
-    { class: ['unready', 'away', 'late', ...STOPPING].includes(name) ? 'high' : 'medium' },
+    { class: ['unready', 'away', 'lag_high', 'service_absent', ...STOPPING].includes(name) ? 'high' : 'medium' },
     icon('alert'),
     h(
       'div',
@@ -298,6 +304,19 @@ function sources(inputs) {
   return card({ title: t('inputs') }, plainTable(t('inputs'), columns, rows));
 }
 
+/** @type {(members: Object[]) => HTMLElement} The services on all machines of the group. */
+function instanceTable(members) {
+  const columns = [
+    { head: t('instance'), cell: m => h('code', {}, m.instance) },
+    { head: t('instance.service'), cell: m => t(`service.${m.service}`) },
+    { head: t('state'), cell: m => h('span', { class: m.state === 'ready' ? 'tag' : 'tag warned' }, t(`instance.${m.state}`)) },
+    { head: t('instance.release'), cell: m => m.release },
+    { head: t('instance.rules'), num: true, cell: m => orDash(m.rules, n => num(n)) },
+    { head: t('shards'), cell: m => [...m.shards, ...(m.runs_intake ? [t('instance.intake')] : [])].join(', ') },
+  ];
+  return card({ title: t('instances') }, scrolling(t('instances'), table(columns, members, { caption: t('instances'), kind: 'plain' })));
+}
+
 const shards = x =>
   card(
     { title: t('shards') },
@@ -369,6 +388,7 @@ export default {
         ),
       ),
       isGrave ? card({ title: t('do') }, h('ol', { class: 'lines alerts still' }, all.map(advice))) : null,
+      x.instances?.length ? instanceTable(x.instances) : null,
       x.sources ? sources(x.sources.inputs) : null,
       x.delivery ? destinations(x.delivery) : null,
       x.rejected.length ? rejected(x) : null,

@@ -39,6 +39,8 @@ import Testing
         ("contacts:GROUP:resumed", .pause(.resumed)), ("contacts:GROUP:restored", .pause(.restored)),
         ("restore:GROUP", .restoreMarker), ("profiles:GROUP:7", .profileMarker(shard: 7)),
         ("cockpit:GROUP:access", .accessMarker), ("undone:GROUP:5-9", .undoneImport(name: "5-9")),
+        ("number:GROUP:3-\(hex)", .ruleSetNumber(3, id: hex)),
+        ("origin:GROUP:\(hex)/\(hex)", .origin(version: digest, set: digest)),
     ]
 
     @Test(arguments: keys) func aKeyBelongsToExactlyOneGroup(pattern: String, key: VersionsRecord.Key) {
@@ -54,6 +56,7 @@ import Testing
         "", ":", "shop", "segment:shop:1", "fit:shop", "rules:fa9178a655f4", "rules:shop:\(hex)", "edit:shop:1",
         "edit:shop:01-a", "edit:shop:x-a", "contacts:shop:", "contacts:shop:later", "contacts:shop:0/salt/xyz",
         "contacts:shop:0/a/b/\(hex)", "contacts:shop:intake/complete", "profiles:shop:x", "restore",
+        "number:shop:1", "number:shop:01-a", "origin:shop:\(hex)", "origin:shop:\(hex)/x",
     ])
     func anUnknownKeyIsIgnored(key: String) { #expect(record(key, [1]) == nil) }
 

@@ -30,10 +30,9 @@ import Testing
             workers: [worker], settings: .init(memoryLimit: .max, snapshotIntervalMilliseconds: 1), now: 299_000,
             monotonicNow: Self.hour)
         #expect(daemon.status.problems == [])
+        // An imported record has the date of its order, so its age does not show how long it has waited.
         daemon.now = 360_000
-        var importing = daemon
-        importing.caughtUpAt = daemon.monotonicNow - 10_000
-        #expect(importing.status.problems == [])
+        #expect(daemon.status.problems == [])
         daemon.settings.memoryLimit = 1 << 20
         daemon.settings.lastReloadFailed = true
         daemon.areActionsPaused = true
@@ -41,11 +40,11 @@ import Testing
         var status = DaemonStatus(scrapedAt: 0, metrics: daemon.text, readiness: "")
         status.health = ShopHealth(daemon: .success(daemon.status))
         let phrases = [
-            "\nready\n", "6 minutes behind", "of its 1 MiB of memory", "the last reload was rejected",
+            "\nready\n", "of its 1 MiB of memory", "the last reload was rejected",
             "edits are left out", "'rfmd resume'",
         ]
         for phrase in phrases { #expect(status.text(at: "here").contains(phrase)) }
-        #expect(daemon.text.contains("rfmd_health_problems{kind=\"lag_high\"} 1\n"))
+        #expect(daemon.text.contains("rfmd_health_problems{kind=\"memory_nearly_full\"} 1\n"))
     }
 
     @Test func aStatusIsTheSameInAnotherProcess() {

@@ -4,6 +4,7 @@ import Codec
 import Foundation
 import Intake
 import Model
+import Reporting
 import Rules
 import Synchronization
 import Telemetry
@@ -43,7 +44,7 @@ import Testing
                 snapshot: .init(writtenAt: 1_000_000 - 60_000, milliseconds: 250, bytes: 4_096),
                 unsavedSince: 1_000_000 - 30_000,
                 inputs: [PartitionLag(partition: TopicPartition(topic: "shop", partition: index), records: 4)],
-                tiers: ["gold": 3, "plain": 7], deadlines: 9)
+                tiers: ["gold": 3, "plain": 7], deadlines: 9, rulesNumber: 2)
         }
         for (kind, type) in [(EffectKind.warningRaised, "raised"), (.warningResolved, "resolved")] {
             worker.totals.sent.events[.init(kind: kind, type: type, name: "overdue", from: "", to: "medium")] = 2
@@ -72,6 +73,7 @@ import Testing
             edits: EditStatus(edits: EditLog(group: "shop"), inForce: 0, problems: []),
             log: isServed ? .init(bytes: 1 << 20, freeDiskBytes: 1 << 40) : nil,
             backups: .init(isScheduled: true, findings: .init(), problems: []), copies: .init(), groupShards: 2,
+            rulesNumbers: (1, 2), group: GroupHealth(failure: "no broker", viewer: "a"),
             now: 1_796_083_200_000, monotonicNow: 1_000_000)
         return metrics.text
     }
@@ -251,6 +253,35 @@ import Testing
         let folder = Repository.root.appending(path: "docs/alerts").path()
         #expect(try Promtool.run(["check", "rules", "\(folder)/rfmd.rules.yml"]) == "")
         #expect(try Promtool.run(["test", "rules", "\(folder)/rfmd.rules.test.yml"]) == "")
+    }
+
+    /// Each problem is the only sign of trouble. A kind that a later release adds must fire too.
+    @Test(arguments: ["rfmd_health_problems", "rfmd_group_problems"])
+    func everyKindOfProblemFiresAnAlert(metric: String) throws {
+        let tests = (HealthProblem.Kind.allCases.map(\.rawValue) + ["of_the_future"]).flatMap { kind in
+            [0, 1].map { count -> [String: Any] in
+                let series = "\(metric){job=\"rfmd\",instance=\"a\",kind=\"\(kind)\"}"
+                let check: [String: Any] = [
+                    "expr": "count(count(ALERTS{alertstate=\"firing\"})) or vector(0)", "eval_time": "6m",
+                    "exp_samples": [["labels": "{}", "value": count]],
+                ]
+                return [
+                    "name": "\(series) \(count)", "interval": "1m", "promql_expr_test": [check],
+                    "input_series": [
+                        ["series": series, "values": "\(count)x10"],
+                        ["series": "up{job=\"rfmd\",instance=\"a\"}", "values": "1x10"],
+                    ],
+                ]
+            }
+        }
+        let folder = try TemporaryFolder()
+        let rules = Repository.root.appending(path: "docs/alerts/rfmd.rules.yml").path()
+        try JSONSerialization.data(
+            withJSONObject: ["rule_files": [rules], "tests": tests], options: .withoutEscapingSlashes
+        )
+        .write(to: folder.url("tests.json"))
+        #expect(try Promtool.run(["test", "rules", folder.url("tests.json").path]) == "")
+        withExtendedLifetime(folder) {}
     }
     #endif
 

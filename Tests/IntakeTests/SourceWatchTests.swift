@@ -140,6 +140,19 @@ extension SourceWatch {
         #expect(watch.takeAnnouncements() == (hasSpool ? ["ordersComplete 2026-01-05T10:30"] : []))
     }
 
+    @Test(arguments: [false, true]) func unreadOrdersHoldActionsButUnreadClicksDoNot(holdsActions: Bool) {
+        let (watch, now) = (makeWatch(), time("2026-01-05T10:01"))
+        watch.options.holdsActions = holdsActions
+        watch.deliver([now])
+        watch.deliver([now], .click, from: "tracker")
+        watch.noteUnread(["tracker"])
+        #expect(!watch.areActionsHeld)
+        watch.noteUnread(["shop", "tracker"])
+        #expect(watch.areActionsHeld == holdsActions)
+        watch.noteUnread([])
+        #expect(!watch.areActionsHeld)
+    }
+
     @Test func aBacklogHoldsActionsOnlyIfTheBrokersWereAwayDuringIt() {
         let (watch, start) = (makeWatch(), time("2026-01-05T10:01"))
         watch.options.hasSpool = true

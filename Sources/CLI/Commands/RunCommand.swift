@@ -18,6 +18,7 @@ enum RunCommand {
         )
         let fileCheck = ConfigurationCheck(configuration)
         daemon.otherServices = { ([], fileCheck.problems) }
+        daemon.fileCheck = fileCheck
         return daemon.run()
     }
 }

@@ -56,6 +56,7 @@ extension OutputTopics {
         let others: [String: WritableKeyPath<OutputTopics, String>] = [
             "tags": \.tags, "actions": \.actions, "trials": \.trials, "identity": \.identity, "requests": \.requests,
             "relay": \.relay, "erased": \.erased, "profiles": \.profiles, "alerts": \.alerts, "snapshots": \.snapshots,
+            "health": \.health,
         ]
         for (key, output) in others {
             let standard = self[keyPath: output]

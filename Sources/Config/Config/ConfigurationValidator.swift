@@ -102,17 +102,18 @@ struct ConfigurationValidator {
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
         // These keys of `outputs.topics` belong to optional features: the intake, grace periods, tags, playbooks,
-        // alerts, identity, erasure, profiles and the copies of snapshots. While a feature is off, its key may name a
-        // ladder's topic instead. If there is no such ladder, the key is harmless and is not reported.
+        // alerts, identity, erasure, profiles, the copies of snapshots and the group's health. While a feature is off,
+        // its key may name a ladder's topic instead. If there is no such ladder, the key is harmless and is not
+        // reported.
         let optionalKeys = [
             "events", "intake", "downgrades", "tags", "actions", "trials", "alerts", "identity", "requests", "relay",
-            "erased", "profiles", "snapshots",
+            "erased", "profiles", "snapshots", "health",
         ]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs, ladders: ladders.map(\.name))
         let alerts = settings.usesAlerts ? [(key: "alerts", topic: outputs.alerts)] : []
         let enabled = settings.identityOutputs.union(settings.outputs.writesProfiles ? .profiles : [])
-            .union(settings.snapshots.isInKafka ? .snapshots : [])
+            .union(settings.sharedOutputs)
         let own = (outputs.allOutputs(ladders: [], using: enabled, hasIntake: hasIntake) + alerts).map(\.key)
         let optional = OptionalOutputs(
             hasTags: !settings.tags.isEmpty, hasPlaybooks: !settings.playbooks.isEmpty,

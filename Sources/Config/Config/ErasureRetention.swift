@@ -9,7 +9,7 @@ import Worker
 
 extension OutputTopics {
     /// The topics in which no customer id ever appears.
-    var withoutIDs: [String] { [journal, versions, erased] }
+    var withoutIDs: [String] { [journal, versions, erased, health] }
 }
 
 package struct ErasureRetention: Sendable {

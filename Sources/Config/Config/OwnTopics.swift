@@ -15,6 +15,14 @@ extension Configuration {
     }
 }
 
+extension Settings {
+    /// The optional outputs through which the instances share their state and their health.
+    var sharedOutputs: OptionalOutputs {
+        let copies: OptionalOutputs = snapshots.isInKafka ? .snapshots : []
+        return group == nil ? copies : copies.union(.health)
+    }
+}
+
 package struct OwnTopics {
     package let outputs: OutputTopics
     package let ladders: [LadderSource]
@@ -22,6 +30,12 @@ package struct OwnTopics {
     /// Whether any input goes through the intake.
     package let hasIntake: Bool
     package var retention: ErasureRetention?
+
+    /// The settings of a topic whose keys are overwritten every few seconds. They make compaction run frequently.
+    private static let oftenCompacted = [
+        ("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact"), ("segment.ms", "3600000"),
+        ("segment.bytes", "16777216"), ("min.cleanable.dirty.ratio", "0.1"),
+    ]
 
     package init(
         outputs: OutputTopics, ladders: [LadderSource], optionalOutputs: OptionalOutputs, hasIntake: Bool,
@@ -71,6 +85,9 @@ package struct OwnTopics {
             let settings = unlimited + [("segment.bytes", String(64 << 20))]
             topics.append(TopicSpecification(name: outputs.snapshots, partitions: partitions, configuration: settings))
         }
+        if optionalOutputs.contains(.health) {
+            topics.append(TopicSpecification(name: outputs.health, partitions: 1, configuration: Self.oftenCompacted))
+        }
         return topics.map { retention?.applied(to: $0) ?? $0 }
     }
 
@@ -87,14 +104,7 @@ package struct OwnTopics {
                     ("message.timestamp.type", "CreateTime"), ("cleanup.policy", "delete"), ("retention.ms", "-1"),
                     ("retention.bytes", "-1"),
                 ] + bounds.map { ($0, String(Int64.max)) }),
-            // The intake overwrites keys in this topic a few times a second, so these settings make compaction run
-            // frequently.
-            TopicSpecification(
-                name: outputs.intake, partitions: 1,
-                configuration: [
-                    ("message.timestamp.type", "LogAppendTime"), ("cleanup.policy", "compact"),
-                    ("segment.ms", "3600000"), ("segment.bytes", "16777216"), ("min.cleanable.dirty.ratio", "0.1"),
-                ]),
+            TopicSpecification(name: outputs.intake, partitions: 1, configuration: Self.oftenCompacted),
         ]
     }
 }

@@ -172,7 +172,7 @@ extension Configuration {
     package var optionalOutputs: OptionalOutputs {
         version.optionalOutputs.union(savedPortraitNames?.optionalOutputs ?? [])
             .union(settings.cockpit.allowsEditing ? [.tags, .actions, .trials] : [])
-            .union(settings.snapshots.isInKafka ? .snapshots : [])
+            .union(settings.sharedOutputs)
     }
 
     var changeWarnings: [(location: FileLocation, key: String, message: String)] {

@@ -3,13 +3,10 @@
 // docs/operate/configure.md explains it to operators.
 import Codec
 import Intake
+import Model
 import Registry
 import Settings
 import Worker
-
-package enum ServiceName: String, CaseIterable, Sendable {
-    case daemon, cockpit, sender, receiver
-}
 
 /// A key may have several rules, if the services differ in what they keep of it.
 struct ReloadRule: Sendable {
@@ -76,6 +73,7 @@ struct ReloadRule: Sendable {
         restart("snapshots.every", [.daemon]) { $0.settings.snapshots.interval },
         restart("snapshots.keep", [.daemon]) { $0.settings.snapshots.keep },
         restart("snapshots.in_kafka", [.daemon, .cockpit]) { $0.settings.snapshots.isInKafka },
+        restart("services (whether it is set)", ServiceName.allCases) { $0.settings.group != nil },
         restart("workers", [.daemon]) { $0.settings.workers },
 
         restart("snapshots.folder", [.cockpit]) { $0.settings.snapshots.folder.value },
@@ -137,7 +135,7 @@ extension ReloadRule.Change {
         // Removing the last tag or playbook still emits events to its topic, so both configurations count.
         let ladders = new.version.ladders + old.version.ladders
         let optional = new.version.optionalOutputs.union(old.version.optionalOutputs)
-            .union(new.settings.snapshots.isInKafka ? .snapshots : [])
+            .union(new.settings.sharedOutputs)
         func topics(_ outputs: OutputTopics) -> [String] {
             outputs.allOutputs(ladders: ladders, using: optional, hasIntake: true).map(\.topic)
         }

@@ -17,6 +17,8 @@ package struct Settings: Sendable {
     /// The listen address and port for the daemon's health and metrics endpoints.
     package var listen: Located<String>?
     package var heartbeat: HeartbeatSettings?
+    /// Nil unless the instances share their health and number their rules. It is nil on the embedded log.
+    package var group: GroupSettings?
     package var cockpit = CockpitSettings()
     package var deliver = DeliverSettings()
     package var destinations: [DestinationSettings] = []

@@ -72,14 +72,17 @@ package struct CommittedRules: Sendable {
     }
 
     /// Why a start would refuse the file's rules or edits, or nil.
-    private var problem: String? {
+    package var problem: String? { conflict ?? file.problem(withEdits: published) ?? droppedCampaigns }
+
+    /// Why a shard's state cannot take the file's rules, or nil.
+    package var conflict: String? {
         let next = LiveConfiguration(file).edited(by: published).compiled
         for version in versions {
             guard let rules = try? version.ruleset() else { continue }
             let reason = VersionCompatibility.problem(of: next, after: (version, rules), published: published)
             if let reason { return reason }
         }
-        return file.problem(withEdits: published) ?? droppedCampaigns
+        return nil
     }
 }
 

@@ -14,7 +14,7 @@ final class WorkerControl: Sendable {
     /// True once the worker has read `rfm.versions` for an assignment, even an empty one.
     let hasJoined = Atomic<Bool>(false)
     /// A reloaded rules version that replaces the configured one. Only workers use it.
-    let nextVersion = Mailbox<(Version, EditableRules?)>()
+    let nextVersion = Mailbox<(Version, EditableRules?, ruleSet: Digest?)>()
     /// Reloaded options for reading the sources. Only the intake uses them. The intake is the stage that maps and
     /// repartitions source records, and its thread is controlled in the same way as a worker.
     let nextIntakeOptions = Mailbox<IntakeOptions>()
@@ -99,6 +99,10 @@ package final class Worker: Sendable {
         "If that build is a later release, install it here too. If it is an earlier one, start it again and stop it "
         + "gracefully, so that it writes a snapshot. Only if neither is possible, discard the shard's state: "
         + "'rfmd run --rebuild' rebuilds it from the records that the inputs still contain"
+    /// Tells the operator how to continue if an instance cannot serve a shard with its older file.
+    package static let outdatedFileInstructions =
+        "Give this instance the current file. To go back to its rules instead, restart every other instance with them "
+        + "(docs/operate/group.md)"
 
     package init(_ options: WorkerOptions, _ ports: WorkerPorts) {
         self.options = Mutex(options)
@@ -110,9 +114,9 @@ package final class Worker: Sendable {
     /// Switches to another rules version without interrupting processing. The effect is the same as restarting with
     /// that version. The new version must read the same topics and be compatible with the previous one (see
     /// `VersionCompatibility`).
-    package func reload(_ version: Version, editing: EditableRules? = nil) {
-        options.withLock { ($0.version, $0.editing) = (version, editing) }
-        control.nextVersion.put((version, editing))
+    package func reload(_ version: Version, editing: EditableRules? = nil, ruleSet: Digest? = nil) {
+        options.withLock { ($0.version, $0.editing, $0.ruleSet) = (version, editing, ruleSet) }
+        control.nextVersion.put((version, editing, ruleSet))
     }
 
     package var status: WorkerStatus { control.statusStore.status }

@@ -20,6 +20,8 @@ package struct WorkerOptions: Sendable {
     package var version: Version
     /// Applies the published edits to `version`. Without it they are ignored.
     package var editing: EditableRules?
+    /// The set of rules that gave `version`, or nil if the group does not number its rules (see `RuleSets`).
+    package var ruleSet: Digest?
     /// The time from which events are emitted, in ms. `.min` means `earliest`, and nil means the time at which the
     /// shard's state is first created.
     package var emitFrom: Int64?
@@ -99,6 +101,8 @@ package struct WorkerPorts: Sendable {
     package var observer: any WorkerObserver
     /// The published fits. They are shared by all workers in the process and by the `FitWatcher`.
     package var fits: FitCatalog
+    /// The claim for the rules with which the process has started, or nil if the group does not number its rules.
+    package var claim: RuleSetClaim?
 
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,

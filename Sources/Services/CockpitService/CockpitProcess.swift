@@ -5,6 +5,7 @@ import Config
 import Hosting
 import Model
 import Processes
+import Reporting
 import Settings
 import Telemetry
 import TextIO
@@ -51,6 +52,7 @@ package struct CockpitProcess {
             return fail(error.text)
         }
         pathAdvice.map(printError)
+        let group = GroupLink(.cockpit, configuration, on: host) { ServiceStatus() }
         notifier.ready()
         var shouldPrintLink = printLink != nil && ProcessSetup.mayPrintSecrets
         // Print the link after the start-up log lines, which would otherwise bury it.
@@ -72,12 +74,16 @@ package struct CockpitProcess {
             }
             if TrustedClock.monotonic() < nextNotifyAt { continue }
             nextNotifyAt = TrustedClock.monotonic() + 1_000
-            if let changed = watcher?.change() { service.apply(changed) }
+            if let changed = watcher?.change() {
+                service.apply(changed)
+                group?.apply(changed)
+            }
             notifier.watchdog()
             notifier.status(service.statusLine)
         }
         notifier.stopping()
         service.stop()
+        group?.stop(exitCode: ExitCode.success)
         logger.notice(.stopped, "stopped")
         return ExitCode.success
     }

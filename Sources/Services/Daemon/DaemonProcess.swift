@@ -35,6 +35,8 @@ package final class DaemonProcess {
     package var makesBackups = false
     /// The jobs of `rfmd serve`, which begins and stops them itself.
     package var sharedJobs: NightlyJobs?
+    /// Supplies the file that the next start would load.
+    package var fileCheck: ConfigurationCheck?
     private var isSecondDaemon = false
     private var note: RefusalNote { RefusalNote(configuration.settings) }
 
@@ -62,6 +64,12 @@ package final class DaemonProcess {
     package func restartForNewInputs(with restart: @escaping () -> Void) { reload.restart = restart }
 
     package func run() -> Int32 {
+        let code = startAndSupervise()
+        host.board.link?.stop(exitCode: code)
+        return code
+    }
+
+    private func startAndSupervise() -> Int32 {
         let settings = configuration.settings
         var client = configuration.brokers(instance: configuration.instance, onLog: librdkafkaHandler)
         logger.notice(
@@ -83,6 +91,7 @@ package final class DaemonProcess {
             host.board.post(.daemon) { health.status }
             let server = try listen(health)
             defer { withExtendedLifetime(server) {} }
+            let link = GroupLink(.daemon, configuration, on: host) { health.status }
             if configuration.settings.keepsFreedMemory { ProcessSetup.keepFreedMemory() }
             let storage = try makeSnapshotStorage(client.instance)
             let (topics, cluster) = try prepareTopics(client, storage)
@@ -91,12 +100,13 @@ package final class DaemonProcess {
             MemoryLimit.logBudget(configuration.version, partitions: Int(topics.partitions), logger)
             var environment = Service.Environment(
                 client, configuration.outputs, topics, cluster: cluster, allowsRebuild: allowsRebuild)
-            environment.makesFirstFit = true
+            (environment.makesFirstFit, environment.link) = (true, link)
             let service: Service
             do throws(TransportFailure) {
                 service = try Service(configuration, environment, storage: storage, logger: logger)
             } catch { throw .failed(error.text) }
             service.start()
+            service.startWatch.start(running: { service.configuration }, next: { [fileCheck] in fileCheck?.next })
             health.attach(service)
             reload.attach(service, health)
             return supervise(service, health)
@@ -180,7 +190,9 @@ package final class DaemonProcess {
     private func listen(_ health: HealthEndpoints) throws(Stop) -> HTTPServer? {
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
         do throws(HTTPFailure) {
-            let server = try HTTPServer(at: address) { health.respond($0) }
+            let server = try HTTPServer(at: address) { [board = host.board] in
+                board.link?.respond($0) ?? health.respond($0)
+            }
             logger.notice(
                 .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])
             return server
@@ -316,7 +328,6 @@ package final class DaemonProcess {
                     service.transactions.status
                     ?? StatusLine.text(workers, intake: service.intake?.status, terms: configuration.settings.terms)
                 notifier.status(service.shardWatch.finding.text.map { "\($0); \(line)" } ?? line)
-                health.recordLag(of: workers)
                 // A new shop cannot have a fit before it has customers, and an import brings both.
                 let isEmpty = workers.allSatisfy { $0.shards.allSatisfy { $0.customers == 0 } }
                 let isNewShop =
@@ -332,6 +343,7 @@ package final class DaemonProcess {
                     sources.log(after: exchange(&loggedSources, with: sources), to: logger)
                 }
                 service.inputWatch.logProblems(of: service, to: logger)
+                service.numbering?.log(to: logger)
                 service.updateFitWatcher()
                 if !isStopping { scheduler.poll() }
                 heartbeat.poll()

@@ -1,6 +1,7 @@
 // Reloads the daemon's configuration on SIGHUP, which `rfmd reload` and `systemctl reload` send. A new configuration is
-// applied either in full or not at all. Before that, the reload may have to create topics, or to add the values that the
-// new rules lack to the fit in force. A fit is the churn model and population statistics that rules can read.
+// applied either in full or not at all. Before that, the reload may have to create topics, to number the new rules, or
+// to add the values that they lack to the fit in force. A fit is the churn model and population statistics that rules
+// can read.
 import Codec
 import Config
 import Folders
@@ -44,6 +45,7 @@ final class Reload {
         case readingFits(FitWatcher, isExtended: Bool)
         case extendingFit(FitExtension)
         case preparingTopics(any TopicAdmin, TopicLookup)
+        case numberingRules(RuleSetClaim)
     }
 
     /// How long to wait for the brokers, in milliseconds. The wait is bounded because the requester is blocked
@@ -91,10 +93,17 @@ final class Reload {
         case .preparingTopics(let admin, let lookup):
             admin.poll()
             switch lookup.poll() {
-            case .prepared?: apply(attempt.next)
+            case .prepared?: numberRules(attempt.next)
             case .refused(let refusal)?: reject([refusal.reason])
             case nil, .noBroker?, .retrying?:
                 if isOverdue { reject(["no broker is responding: cannot create the topics that the new rules need"]) }
+            }
+        case .numberingRules(let claim):
+            switch claim.firstOutcome {
+            case .numbered?: apply(attempt.next)
+            case .refused(let reason)?: reject([reason])
+            case nil, .waiting?:
+                if isOverdue { reject(["no broker is responding: cannot tell the other instances of the new rules"]) }
             }
         }
     }
@@ -169,11 +178,17 @@ final class Reload {
         let known = running.outputs.eventTopics(of: running.version)
         let addsProfiles = next.version.writesProfiles && !running.version.writesProfiles
         let hasTopics = !addsProfiles && next.outputs.eventTopics(of: next.version).allSatisfy(known.contains)
-        if hasTopics && next.inputs(addedTo: running).isEmpty { return apply(next) }
+        if hasTopics && next.inputs(addedTo: running).isEmpty { return numberRules(next) }
         do throws(TransportFailure) {
             let admin = try client.admin()
             attempt = Attempt(next: next, step: .preparingTopics(admin, TopicLookup(TopicPreparation(next, admin))))
         } catch { reject([error.text]) }
+    }
+
+    private func numberRules(_ next: Configuration) {
+        closeAttempt()
+        guard let claim = target?.service.numbering?.claimAtReload(of: next) else { return apply(next) }
+        attempt = Attempt(next: next, step: .numberingRules(claim))
     }
 
     // MARK: Outcome
@@ -245,6 +260,7 @@ final class Reload {
 
     private func finish(_ response: String) {
         closeAttempt()
+        target?.service.numbering?.finishReload(with: running)
         if startup.isComplete { notifier.ready() }
         for request in requesters { request.respond(response) }
         requesters = []
@@ -254,6 +270,7 @@ final class Reload {
         switch attempt?.step {
         case nil, .extendingFit?: break
         case .readingFits(let watcher, _)?: watcher.requestStop()
+        case .numberingRules(let claim)?: claim.requestStop()
         case .preparingTopics(let admin, let lookup)?:
             lookup.stop()
             admin.close()

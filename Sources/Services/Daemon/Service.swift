@@ -29,6 +29,10 @@ package final class Service: Sendable {
     let copying: SnapshotCopying
     let shardWatch = ShardWatch()
     let inputWatch = InputWatch()
+    let unreadWatch = UnreadWatch()
+    let startWatch = StartWatch()
+    /// Nil unless the group numbers its rules.
+    let numbering: RuleNumbering?
     /// Nil on Kafka, whose brokers delete old records themselves.
     let sweeper: Sweeper?
     let environment: Environment
@@ -36,7 +40,8 @@ package final class Service: Sendable {
     let fits = FitCatalog()
     let transactions: TransactionWatch
     private let configured: Mutex<LiveConfiguration>
-    /// Polls for newly published fits and edits, and for a pause of actions. It runs only while the rules need it.
+    /// Polls for newly published fits and edits, for a pause of actions and for the numbers of the rules. It runs only
+    /// while it is needed.
     private let fitWatcher = Mutex<FitWatcher?>(nil)
 
     package struct Environment: Sendable {
@@ -52,6 +57,8 @@ package final class Service: Sendable {
         var allowsRebuild: Bool
         /// Whether a `FitScheduler` makes the first fit, so that new shards can wait for it.
         var makesFirstFit = false
+        /// Nil without the key `services`.
+        var link: GroupLink?
 
         package init(
             _ client: any Brokers, _ outputs: OutputTopics, _ topics: TopicPreparation.Result, cluster: String,
@@ -103,8 +110,15 @@ package final class Service: Sendable {
         inputWatch.start(configuration, client, clock, shards: environment.partitions)
         pulls.goesFirst = environment.makesFirstFit
         pollers = Pollers(client, exchange: pulls, clock: clock, logger: logger)
+        let numbering = environment.link.map { [fits] in RuleNumbering(configuration, $0, fits, client) }
+        self.numbering = numbering
+        let claim = numbering?.claimAtStart()
+        var intakePorts = Service.intakePorts(configuration, environment, clock, log, pulls)
+        intakePorts.standsBack = { numbering?.shouldLeaveIntake == true }
+        intakePorts.unreadSources = { [unreadWatch] in unreadWatch.topics }
         intake =
-            configuration.sources.isEmpty ? nil : Service.intake(configuration, environment, clock, log, pulls)
+            configuration.sources.isEmpty
+            ? nil : IntakeStage(Service.intakeOptions(configuration, environment), intakePorts)
         workers = (0..<settings.workers).map { [trimmer, fits, intakeWatch] number in
             var options = WorkerOptions(
                 number: number, group: client.group, partitions: environment.partitions,
@@ -118,7 +132,7 @@ package final class Service: Sendable {
             options.bounds.commitMilliseconds = max(
                 Limits.commitMilliseconds, 2 * client.transactionTimeoutMilliseconds)
             options.fencingTimeoutMilliseconds = 2 * client.heartbeatMilliseconds + 1_000
-            options.editing = live.editing
+            (options.editing, options.ruleSet) = (live.editing, settings.group?.ruleSet)
             if environment.makesFirstFit { options.firstFitPatience = FirstFitWait.patienceMilliseconds }
             options.pullsHistory = !settings.pulls.isEmpty
             options.bootstrap = client.address
@@ -137,39 +151,35 @@ package final class Service: Sendable {
                 reader: { () throws(TransportFailure) in try client.reader("\(number)-reader") },
                 executors: ThreadExecutorFactory(), storage: storage, housekeeper: trimmer, clock: clock,
                 randomID: Digest.random, observer: log, fits: fits)
-            (ports.copies, ports.copier) = (configuration.snapshotTopic, copying.copier)
+            (ports.copies, ports.copier, ports.claim) = (configuration.snapshotTopic, copying.copier, claim)
             return Worker(options, ports)
         }
     }
 
-    private static func intake(
+    private static func intakePorts(
         _ configuration: Configuration, _ environment: Environment, _ clock: TrustedClock, _ log: WorkerLog,
         _ pulls: PullExchange
-    ) -> IntakeStage {
-        let client = environment.client
-        let options = intakeOptions(configuration, environment)
-        let topics = options.topics
+    ) -> IntakePorts {
+        let (client, topics) = (environment.client, environment.outputs)
         var schemas: (@Sendable () -> any SchemaSource)?
         if let registry = configuration.registry {
             schemas = { SchemaRegistry(registry, clock: { clock.elapsed() }) }
         }
-        return IntakeStage(
-            options,
-            IntakePorts(
-                source: { () throws(TransportFailure) in
-                    try client.ofIntake.consumer(
-                        name: "\(client.instance)-intake", joining: Subscription([topics.intake]),
-                        prefetch: PrefetchLimits(partitions: environment.sourcePartitions), intake: nil, clock: clock)
-                },
-                sink: { () throws(TransportFailure) in
-                    try client.transactionalProducer(name: "intake", messageBytes: environment.messageBytes)
-                },
-                reader: { () throws(TransportFailure) in try client.reader("intake-reader") },
-                partitionCounts: client.partitionCounter(of: configuration.sources.map(\.topic)),
-                committedWorkerOffsets: { partitions throws(TransportFailure) in
-                    try client.reader("intake-positions").committed(partitions)
-                },
-                schemas: schemas, executors: ThreadExecutorFactory(), clock: clock, observer: log, pulls: pulls))
+        return IntakePorts(
+            source: { () throws(TransportFailure) in
+                try client.ofIntake.consumer(
+                    name: "\(client.instance)-intake", joining: Subscription([topics.intake]),
+                    prefetch: PrefetchLimits(partitions: environment.sourcePartitions), intake: nil, clock: clock)
+            },
+            sink: { () throws(TransportFailure) in
+                try client.transactionalProducer(name: "intake", messageBytes: environment.messageBytes)
+            },
+            reader: { () throws(TransportFailure) in try client.reader("intake-reader") },
+            partitionCounts: client.partitionCounter(of: configuration.sources.map(\.topic)),
+            committedWorkerOffsets: { partitions throws(TransportFailure) in
+                try client.reader("intake-positions").committed(partitions)
+            },
+            schemas: schemas, executors: ThreadExecutorFactory(), clock: clock, observer: log, pulls: pulls)
     }
 
     private static func intakeOptions(_ configuration: Configuration, _ environment: Environment) -> IntakeOptions {
@@ -192,14 +202,15 @@ package final class Service: Sendable {
         intake?.reconfigure(Service.intakeOptions(configuration, environment))
         pollers.apply(configuration)
         let live = LiveConfiguration(configuration)
-        for worker in workers { worker.reload(configuration.version, editing: live.editing) }
+        let ruleSet = configuration.settings.group?.ruleSet
+        for worker in workers { worker.reload(configuration.version, editing: live.editing, ruleSet: ruleSet) }
         configured.withLock { $0 = live }
         updateFitWatcher()
     }
 
     func updateFitWatcher() {
         watchFits(
-            areActionsPaused == true
+            areActionsPaused == true || numbering != nil
                 || configured.withLock { $0.editing != nil || FitWatcher.isNeeded(by: $0.file.rules) })
     }
 
@@ -253,11 +264,13 @@ package final class Service: Sendable {
         if file.settings.hasRemoteTopics {
             shardWatch.start(environment, inputs: file.version.mappings.map(\.topic), workers, intake)
         }
+        unreadWatch.start(file, environment.client, workers)
         sweeper?.start(clock: clock)
         updateFitWatcher()
     }
 
     package func requestStop() {
+        numbering?.stop()
         pollers.requestStop()
         intake?.requestStop()
         for worker in workers { worker.requestStop() }
@@ -305,6 +318,8 @@ package final class Service: Sendable {
         trimmer.stop()
         copying.stop()
         shardWatch.stop()
+        unreadWatch.stop()
+        startWatch.stop()
         keeper.stop()
         sweeper?.stop()
     }

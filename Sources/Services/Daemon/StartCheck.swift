@@ -32,9 +32,8 @@ package enum StartCheck {
         do throws(TransportFailure) { admin = try client.admin() } catch {
             return .unavailable(client.failure(error).text)
         }
-        var preparation = TopicPreparation(configuration, admin)
-        (preparation.createsTopics, preparation.createsInputs) = (false, createsInputs)
-        preparation.checkIdentity = { IdentityCheck.problem(existing: $0, configuration, client) }
+        var preparation = TopicPreparation.dryRun(configuration, admin, client)
+        preparation.createsInputs = createsInputs
         let lookup = TopicLookup(preparation)
         let deadline = TrustedClock.monotonic() + timeoutMilliseconds
         var result: StartCheck?
@@ -52,5 +51,15 @@ package enum StartCheck {
         lookup.stop()
         admin.close()
         return result
+    }
+}
+
+extension TopicPreparation {
+    /// Returns a preparation that makes the checks of a start, but creates nothing.
+    static func dryRun(_ configuration: Configuration, _ admin: any TopicAdmin, _ client: any Brokers) -> Self {
+        var preparation = TopicPreparation(configuration, admin)
+        preparation.createsTopics = false
+        preparation.checkIdentity = { IdentityCheck.problem(existing: $0, configuration, client) }
+        return preparation
     }
 }

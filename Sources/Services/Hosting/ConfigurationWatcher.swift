@@ -7,13 +7,20 @@ import Settings
 
 package struct ConfigurationWatcher: Sendable {
     private let path: String
+    private let usesTopics: Bool
     /// The file and its format files, and their revisions when they were last read.
     private var files: ConfigurationFiles
     private var revisions: [[Int]?] = []
     /// Whether the file could not be loaded after its latest change.
     private(set) var isInvalid = false
 
-    package init(_ running: Configuration) { (path, files) = (running.settings.file, running.settings.files) }
+    /// With `usesTopics`, the file is loaded as a start would load it, with its secrets and Kafka's properties.
+    package init(_ running: Configuration, usesTopics: Bool = false) {
+        (path, files, self.usesTopics) = (running.settings.file, running.settings.files, usesTopics)
+    }
+
+    /// Makes the next call of `change` load the file in any case.
+    mutating func forgetRevisions() { revisions = [] }
 
     /// Returns the file's settings on the first call and after each change. Returns nil if the file is invalid, in
     /// which case the daemon rejects it too.
@@ -21,7 +28,7 @@ package struct ConfigurationWatcher: Sendable {
         let current = files.texts.keys.sorted().map(Self.revision)
         // The correction may be in a file that only the invalid text names.
         guard exchange(&revisions, with: current) != current || isInvalid else { return nil }
-        let changed = try? Configuration.load(path, usesTopics: false)
+        let changed = try? Configuration.load(path, usesTopics: usesTopics)
         (files, isInvalid) = (changed?.settings.files ?? files, changed == nil)
         return changed
     }

@@ -58,10 +58,12 @@ package final class ReceiverProcess {
             }
         }
         var code = ExitCode.configuration
+        defer { host.board.link?.stop(exitCode: code) }
         do {
             try apply(startedWith)
             code = ExitCode.failure
             try serve(startedWith)
+            code = ExitCode.success
         } catch let problems as SettingsProblems { throw problems } catch {
             logger.error(.fatalError, "rfmd cannot continue", [("reason", failureText(error))])
             notifier.status(failureText(error))
@@ -81,6 +83,7 @@ package final class ReceiverProcess {
         (routes, waiting) = try configuration.receiveRoutes(mayWait: waitsForSecrets)
         let pulled = configuration.topicsCoveredByPulls
         status.watch.use(routes.filter { !pulled.contains($0.topic) }, hasPull: !pulled.isEmpty)
+        host.board.link?.apply(configuration)
     }
 
     private func serve(_ configuration: Configuration) throws {
@@ -89,11 +92,14 @@ package final class ReceiverProcess {
         let settings = configuration.settings.receive
         let spoolLock = try settings.spool.map(claimSpool)
         status.state.withLock { [spool] in $0.spool = spool }
-        let monitor = try listen(settings.monitor) { [status] in try HTTPServer(at: $0) { status.respond($0) } }
+        let monitor = try listen(settings.monitor) { [status, board = host.board] in
+            try HTTPServer(at: $0) { board.link?.respond($0) ?? status.respond($0) }
+        }
         let server = try listen(settings.listen) {
             try PolledHTTPServer(at: $0.published, maxBufferedBytes: maxBufferedBytes, onLimit: record, handler: handle)
         }
         host.board.post(.receiver) { [status] in status.report }
+        _ = GroupLink(.receiver, configuration, on: host) { [status] in status.report }
         let fields = [("at", server.address), ("monitor", monitor.address), ("version", programVersion)]
         logger.notice(.httpListening, "the receiver is listening", fields)
         let client = configuration.brokers(

@@ -6,6 +6,7 @@ import HTTPServer
 import Hosting
 import Model
 import Processes
+import Reporting
 import Settings
 import Telemetry
 import Threads
@@ -44,15 +45,19 @@ package final class SenderProcess {
         self.service = service
         let server: HTTPServer
         do throws(HTTPFailure) {
-            server = try HTTPServer(at: address) { service.endpoints.respond($0) }
+            server = try HTTPServer(at: address) { [board = host.board] in
+                board.link?.respond($0) ?? service.endpoints.respond($0)
+            }
         } catch {
             service.stop()
             return fail("deliver.listen: cannot listen on \(settings.listen.value): \(error.text)")
         }
         service.post(on: host.board)
+        let link = GroupLink(.sender, configuration, on: host) { ServiceStatus(problems: service.endpoints.problems) }
         serve(service, at: server.address)
         notifier.stopping()
         service.stop()
+        link?.stop(exitCode: ExitCode.success)
         withExtendedLifetime(server) { logger.flush() }
         logger.notice(.stopped, "stopped")
         return ExitCode.success
@@ -87,7 +92,9 @@ package final class SenderProcess {
 
     private func reload(for request: ReloadRequest, after running: Configuration) {
         request.carryOut(logger) {
-            try service?.reload(request.configuration(after: running), waitsForSecrets: waitsForSecrets)
+            let next = try request.configuration(after: running)
+            try service?.reload(next, waitsForSecrets: waitsForSecrets)
+            host.board.link?.apply(next)
             return service?.orphans.map(\.text) ?? []
         }
     }

@@ -1,5 +1,3 @@
-// `rfmd serve` runs the daemon, the cockpit, the sender and the receiver in one process, and their nightly jobs. The main
-// thread only supervises: it owns the signals, reports to the service manager, and restarts a service that has failed.
 import Cockpit
 import CockpitService
 import Config
@@ -7,6 +5,9 @@ import Daemon
 import HTTPServer
 import Hosting
 import LocalLog
+// `rfmd serve` runs the daemon, the cockpit, the sender and the receiver in one process, and their nightly jobs. The main
+// thread only supervises: it owns the signals, reports to the service manager, and restarts a service that has failed.
+import Model
 import Processes
 import Receiver
 import Reporting
@@ -126,7 +127,7 @@ package final class ServeProcess {
                 configuration, allowsRebuild: allowsRebuild, on: host,
                 findRepair: hooks.findRepair(configuration), onReady: {})
             process.otherServices = { (ServeProcess.checks(of: others), services.problems + fileCheck.problems) }
-            (process.makesBackups, process.sharedJobs) = (true, jobs)
+            (process.makesBackups, process.sharedJobs, process.fileCheck) = (true, jobs, fileCheck)
             process.restartForNewInputs(with: daemon.restart)
             return process.run()
         }

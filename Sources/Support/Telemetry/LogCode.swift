@@ -19,6 +19,9 @@ package enum LogCode: String, Sendable, CaseIterable {
     case jobDone = "job_done"
     case jobFailed = "job_failed"
     case heartbeatFailed = "heartbeat_failed"
+    case healthUnshared = "health_unshared"
+    case rulesOutdated = "rules_outdated"
+    case rulesRolledBack = "rules_rolled_back"
 
     // MARK: Configuration warnings
 

@@ -57,6 +57,7 @@ final class DaemonFixture {
         (topics.identity, topics.requests) = ("\(name).identity", "\(name).requests")
         (topics.relay, topics.erased) = ("\(name).relay", "\(name).erased")
         (topics.profiles, topics.snapshots) = ("\(name).profiles", "\(name).snapshots")
+        topics.health = "\(name).health"
         return topics
     }
     /// True if the test's rules delay downgrades with a grace period. The pending-downgrades topic then counts as an
@@ -71,6 +72,8 @@ final class DaemonFixture {
     var hasProfiles = false
     /// Adds the name of the topic for the copies of snapshots. `Options.snapshotsInKafka` turns them on.
     var hasCopies = false
+    /// Adds the name of the topic for the group's health. The key `services` turns it on.
+    var hasHealth = false
     var eventTopics: [String] {
         outputs.ladders.values.sorted() + [outputs.warnings] + (hasGrace ? [outputs.downgrades] : [])
             + (hasTags ? [outputs.tags] : []) + (hasPlaybooks ? [outputs.actions, outputs.trials] : [])
@@ -132,6 +135,7 @@ final class DaemonFixture {
         if hasIdentity { optional["relay"] = outputs.relay }
         if hasErasure { optional["erased"] = outputs.erased }
         if hasProfiles { optional["profiles"] = outputs.profiles }
+        if hasHealth { optional["health"] = outputs.health }
         if hasCopies { optional["snapshots"] = outputs.snapshots }
         let topics = [
             "dead_letters": outputs.deadLetters, "journal": outputs.journal, "versions": outputs.versions,

@@ -54,9 +54,7 @@ struct DaemonStatus {
     var lacksTopic: Bool { failedChecks.contains { $0.contains("Unknown topic or partition") } }
 
     /// These do not keep the daemon from being ready.
-    private var otherProblems: [String] {
-        health.problems.filter { !$0.kind.failsReadiness }.map { "\($0.text): \($0.remedy)" }
-    }
+    private var otherProblems: [String] { health.problems.filter { !$0.kind.failsReadiness }.map(\.line) }
 
     // MARK: Terminal output
 
@@ -89,6 +87,7 @@ struct DaemonStatus {
         lines += otherProblems.map { "problem: \($0)" }
         lines.append("")
         lines += TextTable.lines(summary(since: previous))
+        if let instances = health.group?.lines, !instances.isEmpty { lines += [""] + instances }
         let shards = terms.clusterDetail(shardRows(limit: rows))
         if !shards.isEmpty { lines += [""] + TextTable.lines(shards) }
         return lines.joined(separator: "\n") + "\n"
@@ -374,6 +373,10 @@ struct DaemonStatus {
         }
         buffer.append(contentsOf: "],\"version\":")
         buffer.appendJSON(scraped.version)
+        if let group = health.group {
+            buffer.append(UInt8(ascii: ","))
+            buffer.append(contentsOf: Array(JSONWriter.encoded(group.write).dropFirst().dropLast()))
+        }
         for (name, samples) in scraped.samplesByName {
             buffer.append(UInt8(ascii: ","))
             buffer.appendJSON(name)
@@ -393,4 +396,8 @@ struct DaemonStatus {
         buffer.append(contentsOf: "}\n")
         return String(decoding: buffer.bytes, as: UTF8.self)
     }
+}
+
+extension HealthProblem {
+    var line: String { "\(text): \(remedy)" }
 }

@@ -1,5 +1,6 @@
 // `rfmd status` and `rfmd top` fetch the status of the running daemon from the address in `http.listen`. If the
-// daemon has refused to continue, they show its reason and the repair instead.
+// daemon has refused to continue, they show its reason and the repair instead. With the key `services`, the status also
+// shows the rest of the group, even on a machine without a daemon.
 import Config
 import Folders
 import Glibc
@@ -13,6 +14,7 @@ import Reporting
 import Settings
 import TextIO
 import Threads
+import Topics
 
 struct StatusCommand {
     private let address: ListenAddress
@@ -28,8 +30,46 @@ struct StatusCommand {
         defer { printError(note ?? "") }
         do throws(TextFailure) {
             if try show(configuration, invocation) { return }
-        } catch { if note == nil { throw error } }
+        } catch {
+            guard invocation.command == "status", let health = groupHealth(configuration, invocation) else {
+                throw note == nil ? error : CommandExit(code: ExitCode.failure)
+            }
+            let isDaemonMissed =
+                note != nil || health.group?.runningDaemons.isEmpty != false
+                || health.group?.daemons.contains { $0.instance == configuration.instance } == true
+            showGroup(health, invocation, isDaemonMissed: isDaemonMissed)
+            if isDaemonMissed && note == nil { throw error }
+            if !isDaemonMissed && (health.isWell || !invocation.flags.contains("check")) { return }
+        }
         throw CommandExit(code: ExitCode.failure)
+    }
+
+    /// Learns of the group from another service on this machine, or else from the brokers. Nil if neither works.
+    private static func groupHealth(_ configuration: Configuration, _ invocation: Invocation) -> ShopHealth? {
+        guard configuration.settings.group != nil else { return nil }
+        let board = StatusBoard(hasAllServices: false)
+        if case let health = board.health(configuration.settings), health.group != nil { return health }
+        guard let complete = try? Configuration.load(invocation.configPath),
+            BrokerProbe.failure(complete.settings.kafka.bootstrap) == nil,
+            let group = try? GroupHealth(reading: complete), !group.members.isEmpty
+        else { return nil }
+        return board.health(configuration.settings, group: group)
+    }
+
+    private static func showGroup(_ health: ShopHealth, _ invocation: Invocation, isDaemonMissed: Bool) {
+        let problems = health.problems.map(\.line)
+        guard invocation.flags.contains("json") else {
+            let lines =
+                ["no daemon responds on this machine, so this is the rest of its group"]
+                + problems.map { "problem: \($0)" } + [""] + (health.group?.lines ?? [])
+            return printOut(lines.joined(separator: "\n") + "\n")
+        }
+        let bytes = JSONWriter.encoded { json in
+            json.bool("ready", health.areDaemonsReady && !isDaemonMissed)
+            json.strings("problems", problems)
+            health.group?.write(to: json)
+        }
+        printOut(String(decoding: bytes, as: UTF8.self) + "\n")
     }
 
     /// Returns whether the daemon is running and, with --check, whether all is well.
@@ -132,11 +172,11 @@ struct StatusCommand {
         let signals = StopSignals()
         let screen = Screen()
         defer { screen.close() }
-        screen.show(previous.text(at: url, rows: screen.rows))
+        screen.show(previous.text(at: url, rows: screen.rows(beside: previous)))
         while !screen.waitForQuit(milliseconds: 1_000, signals) {
             do throws(TextFailure) {
                 let status = try fetch()
-                screen.show(status.text(at: url, since: previous, rows: screen.rows))
+                screen.show(status.text(at: url, since: previous, rows: screen.rows(beside: status)))
                 previous = status
             } catch { screen.show("\(error.text)\n\nRetrying every second. Press q to quit.\n") }
             if hasOutputFailed { break }
@@ -171,8 +211,10 @@ private final class Screen {
         return size
     }
 
-    /// The number of rows left for the shard table, which appears below the summary.
-    var rows: Int { size.ws_row == 0 ? 12 : max(1, Int(size.ws_row) - 19) }
+    /// The number of rows left for the shard table, which appears below the summary and the instances.
+    func rows(beside status: DaemonStatus) -> Int {
+        size.ws_row == 0 ? 12 : max(1, Int(size.ws_row) - 19 - (status.health.group.map { $0.lines.count + 1 } ?? 0))
+    }
 
     /// Redraws the screen. Text that does not fit is cut off, so that the screen does not scroll.
     func show(_ text: String) {

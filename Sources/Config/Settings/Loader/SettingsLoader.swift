@@ -135,6 +135,9 @@ package enum SettingsLoader {
         settings.workers = root.integer("workers", in: 1...64) ?? 1
         settings.partitions = root.integer("partitions", in: 1...1_000)
         settings.emitFrom = emitFrom(&root)
+        let group = group(&root, writesProfiles: settings.outputs.writesProfiles)
+        // The embedded log has only one instance.
+        if settings.data == nil { settings.group = group }
         root.finish(
             planned: ["tests"],
             advice: [

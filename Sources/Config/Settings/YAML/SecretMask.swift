@@ -16,7 +16,7 @@ enum SecretMask {
         "actions", "activity", "attributes", "campaigns", "cockpit", "contact", "deliver", "dimensions", "emit_from",
         "erasure", "fit", "http", "identity", "inputs", "instance", "kafka", "ladders", "limits", "money", "outputs",
         "partitions", "playbooks", "preset", "schema_registry", "scores", "snapshots", "tags", "time", "warnings",
-        "workers", "backup", "receive", "pull", "log", "heartbeat",
+        "workers", "backup", "receive", "pull", "log", "heartbeat", "services",
     ]
 
     static func resemblesSecret(_ text: String) -> Bool { text.contains("://") || text.contains("whsec_") }

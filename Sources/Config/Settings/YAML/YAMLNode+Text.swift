@@ -98,9 +98,15 @@ extension YAMLNode {
     }
 
     /// A form that depends on neither layout nor environment. Edits store its digest, so it must never change.
-    var canonical: String {
+    var canonical: String { canonical(\.raw) }
+
+    /// The same form with the values of the variables. The numbers of rules store its digest.
+    var expandedCanonical: String { canonical(\.expanded) }
+
+    private func canonical(_ value: (YAMLNode) -> String) -> String {
         json(path: [], sortsKeys: true) { node, path in
-            Self.quoted(path.last == "when" ? node.raw.split { " \t\n".contains($0) }.joined(separator: " ") : node.raw)
+            let text = value(node)
+            return Self.quoted(path.last == "when" ? text.split { " \t\n".contains($0) }.joined(separator: " ") : text)
         }
     }
 

@@ -26,6 +26,10 @@ package struct VersionsRecord: Equatable, Sendable {
         case undoneImport(name: String)
         /// The id by which the shop tells its own backups from those of other shops.
         case shopID
+        /// One attempt to give this number to a set of rules. As with an edit, `id` must differ for each write.
+        case ruleSetNumber(Int, id: String)
+        /// Says that a set of rules has given a rules version.
+        case origin(version: Digest, set: Digest)
     }
 
     package enum FitMarker: String, Sendable {
@@ -110,7 +114,7 @@ package struct VersionsRecord: Equatable, Sendable {
     /// and a backup has the shop's id in its header.
     package var isLasting: Bool {
         switch key {
-        case .rules, .fit, .fitMarker, .edit, .history, .complete, .pause, .undoneImport: true
+        case .rules, .fit, .fitMarker, .edit, .history, .complete, .pause, .undoneImport, .ruleSetNumber, .origin: true
         case .restoreMarker, .profileMarker, .accessMarker, .shopID: false
         }
     }
@@ -132,7 +136,8 @@ package struct VersionsRecord: Equatable, Sendable {
             return VersionsRecord(key, Array(sorted.joined(separator: [UInt8(ascii: " ")])))
         case .pause:
             return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
-        case .fit, .fitMarker, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport, .shopID:
+        case .fit, .fitMarker, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport, .shopID,
+            .ruleSetNumber, .origin:
             return preferred
         }
     }
@@ -153,6 +158,8 @@ extension VersionsRecord.Key {
         case .accessMarker: "cockpit:\(group):access"
         case .undoneImport(let name): "undone:\(group):\(name)"
         case .shopID: "shop:\(group):id"
+        case .ruleSetNumber(let number, let id): "number:\(group):\(number)-\(id)"
+        case .origin(let version, let set): "origin:\(group):\(version)/\(set)"
         }
     }
 
@@ -168,7 +175,9 @@ extension VersionsRecord.Key {
             case "fit" where isOfGroup: .fit(name: Self.text(name))
             case "refit" where isOfGroup: VersionsRecord.FitMarker(rawValue: Self.text(name)).map(Self.fitMarker)
             case "undone" where isOfGroup: .undoneImport(name: Self.text(name))
-            case "edit" where isOfGroup: Self.editKey(name)
+            case "edit" where isOfGroup: Self.attempt(name).map(Self.edit)
+            case "number" where isOfGroup: Self.attempt(name).map(Self.ruleSetNumber)
+            case "origin" where isOfGroup: Self.originKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
             case "cockpit" where isOfGroup && Self.text(name) == "access": .accessMarker
             case "shop" where isOfGroup && Self.text(name) == "id": .shopID
@@ -191,12 +200,19 @@ extension VersionsRecord.Key {
         }
     }
 
-    private static func editKey(_ name: ArraySlice<UInt8>) -> Self? {
+    private static func originKey(_ name: ArraySlice<UInt8>) -> Self? {
+        let digests = name.split(separator: UInt8(ascii: "/")).map(Digest.init(hexBytes:))
+        guard digests.count == 2, let version = digests[0], let set = digests[1] else { return nil }
+        return .origin(version: version, set: set)
+    }
+
+    /// Parses `NUMBER-ID`.
+    private static func attempt(_ name: ArraySlice<UInt8>) -> (number: Int, id: String)? {
         guard let dash = name.firstIndex(of: UInt8(ascii: "-")) else { return nil }
         let digits = text(name[..<dash])
         // All releases must agree on the winners, and the earlier ones do not take `01` for `1`.
         guard let number = Int(digits), String(number) == digits else { return nil }
-        return .edit(number: number, id: text(name[(dash + 1)...]))
+        return (number, text(name[(dash + 1)...]))
     }
 
     private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }

@@ -61,6 +61,8 @@ package final class SourceWatch {
     private var nextJudgement = Int64.min
     /// True while the brokers may have been away, so that orders may still be in a spool.
     private var awaitsSpool = false
+    /// True while the records of a source of orders are waiting, as they do behind an open transaction.
+    private var awaitsUnread = false
     private var statuses: GuessedStatuses
     private var pulls: PullWatch
     /// True while actions wait for a pull. Only `notePulls` sets it, so a replay of files never waits for one.
@@ -134,6 +136,14 @@ package final class SourceWatch {
         if exchange(&awaitsSpool, with: isOld) != isOld { judge() }
     }
 
+    /// Notes the sources whose records have been waiting for minutes. One that has only ever delivered clicks hides no order.
+    package func noteUnread(_ topics: Set<String>) {
+        let hidesOrders = topics.contains { topic in
+            sources[topic].map { $0.orders.rhythm.latest != nil || $0.clicks.rhythm.latest == nil } == true
+        }
+        if exchange(&awaitsUnread, with: hidesOrders) != hidesOrders { judge() }
+    }
+
     @inline(__always)
     private func advance(to time: Int64) {
         if Rhythm.slot(at: time) > slot { (slot, isUnsaved) = (Rhythm.slot(at: time), true) }
@@ -191,9 +201,10 @@ package final class SourceWatch {
         let overdue = flows.map { $0.judge(in: slot) }
         nextJudgement = overdue.filter { $0 > slot }.min() ?? .max
         let missing = zip(flows, overdue).filter { flow, _ in flow.kind == .orders && problem(of: flow) != nil }
-        let mustHold = awaitsPull || options.holdsActions && (awaitsSpool || !missing.isEmpty)
+        let mustHold = awaitsPull || options.holdsActions && (awaitsSpool || awaitsUnread || !missing.isEmpty)
         if mustHold != areActionsHeld {
-            let start = awaitsSpool || awaitsPull ? slot : missing.map { min($1, slot + 1) }.min() ?? slot
+            let start =
+                awaitsSpool || awaitsPull || awaitsUnread ? slot : missing.map { min($1, slot + 1) }.min() ?? slot
             announce(isHolding: mustHold, since: start)
             isUnsaved = true
         }

@@ -250,7 +250,8 @@ extension Cockpit {
                 followers.flatMap(\.shards).compactMap(\.lagMilliseconds).max().map { Double($0) / 1_000 })
             json.string("problem", shards.problem)
             health.write(to: json, now: options.now())
-            if let status = options.senderStatus?() {
+            // The group's health covers a sender on another machine, but has none of its figures.
+            if let status = options.senderStatus?(), health.group == nil || (try? status.get()) != nil {
                 DestinationsReport(status: status).write(to: json)
             } else {
                 json.string("delivery", nil)
@@ -263,7 +264,7 @@ extension Cockpit {
                 }
             }
             json.objects("shards", followers.flatMap(\.shards).sorted(by: { $0.index < $1.index })) { shard in
-                let daemon = (try? health.daemon.get())?.shards[shard.index]
+                let daemon = health.shards[shard.index]
                 json.number("shard", Int64(shard.index))
                 json.string("state", shard.problem == nil ? "following" : "away")
                 json.string("reason", shard.problem)

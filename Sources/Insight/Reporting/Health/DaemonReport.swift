@@ -7,7 +7,7 @@ package struct DaemonReport: Equatable, Sendable {
         /// The age of the shard's last snapshot.
         package var snapshotAgeSeconds: Double?
 
-        package init(lagRecords: Double?, lagSeconds: Double?, snapshotAgeSeconds: Double?) {
+        package init(lagRecords: Double? = nil, lagSeconds: Double? = nil, snapshotAgeSeconds: Double? = nil) {
             (self.lagRecords, self.lagSeconds, self.snapshotAgeSeconds) = (lagRecords, lagSeconds, snapshotAgeSeconds)
         }
     }
@@ -29,6 +29,11 @@ package struct DaemonReport: Equatable, Sendable {
     /// The records that the shards have read, by result.
     package var records: [String: Double] = [:]
     package var shards: [Int32: Shard] = [:]
+    /// The number of shards of all instances together, if there can be several instances.
+    package var groupShards: Int32?
+    /// The number of the rules in the daemon's file, and the group's highest. Nil unless the group numbers its rules.
+    package var rulesNumber: Int?
+    package var newestRulesNumber: Int?
 
     package init() {}
 

@@ -6,10 +6,12 @@ package struct HealthProblem: Equatable, Sendable {
     package enum Kind: String, CaseIterable, Sendable {
         case logDamaged = "log_damaged"
         case serviceStopped = "service_stopped"
+        case serviceAbsent = "service_absent"
         case serviceSilent = "service_silent"
         case clockLeapt = "clock_leapt"
         case stateAhead = "state_ahead"
         case shardsUnserved = "shards_unserved"
+        case groupUnknown = "group_unknown"
         case importAwaited = "import_awaited"
         case diskNearlyFull = "disk_nearly_full"
         case lagHigh = "lag_high"
@@ -34,11 +36,17 @@ package struct HealthProblem: Equatable, Sendable {
         case actionsPaused = "actions_paused"
         case reloadRejected = "reload_rejected"
         case configurationInvalid = "configuration_invalid"
+        case topicsInvalid = "topics_invalid"
+        case inputsDiffer = "inputs_differ"
+        case rulesDiffer = "rules_differ"
         case editsLeftOut = "edits_left_out"
         case fitOutdated = "fit_outdated"
 
         /// Whether a failed check of /readyz says the same. No other problem affects the readiness.
         package var failsReadiness: Bool { self == .logDamaged || self == .serviceStopped }
+
+        /// Whether a service may have further problems that nobody can see while this one lasts.
+        var hidesOthers: Bool { [.serviceAbsent, .serviceSilent, .groupUnknown].contains(self) }
     }
 
     package let kind: Kind

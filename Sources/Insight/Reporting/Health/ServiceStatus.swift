@@ -14,6 +14,8 @@ package struct ServiceStatus: Equatable, Sendable {
     package var refusals: [SourcesReport.Refusal] = []
     /// The receiver's sentences about webhooks to paths that no route has.
     package var unknownPaths: [String] = []
+    /// What the service knows of its group. It is no part of the service's own report.
+    package var group: GroupHealth?
 
     package init(problems: [HealthProblem] = []) { self.problems = problems }
 
@@ -34,6 +36,7 @@ package struct ServiceStatus: Equatable, Sendable {
                 json.number("count", refusal.count)
             }
             json.strings("unknown_paths", unknownPaths)
+            if let group { json.object("group") { group.encode(to: json) } }
             if pulls.isEmpty { return }
             json.objects("pulls", pulls) { pull in
                 json.string("topic", pull.topic)
@@ -50,7 +53,7 @@ package struct ServiceStatus: Equatable, Sendable {
         self = status
     }
 
-    private init?(_ root: Node) {
+    init?(_ root: Node) {
         guard let figures = root.member("daemon") else { return nil }
         problems = root.elements("problems").compactMap { problem in
             problem.string("kind").flatMap(HealthProblem.Kind.init).map {
@@ -59,6 +62,7 @@ package struct ServiceStatus: Equatable, Sendable {
         }
         daemon = DaemonReport(figures)
         sources = root.member("sources").map(SourcesReport.init)
+        group = root.member("group").map(GroupHealth.init)
         refusals = root.elements("refusals").map {
             .init(topic: $0.string("topic") ?? "", reason: $0.string("reason") ?? "", count: $0.whole("count") ?? 0)
         }
@@ -100,6 +104,9 @@ extension PullTally {
 extension DaemonReport {
     fileprivate func encode(to json: JSONWriter) {
         write(to: json)
+        json.number("group_shards", groupShards.map(Int64.init))
+        json.number("rules_number", rulesNumber.map(Int64.init))
+        json.number("newest_rules_number", newestRulesNumber.map(Int64.init))
         json.objects("shards", shards) { index, shard in
             json.number("shard", Int64(index))
             json.measurement("lag_records", shard.lagRecords)
@@ -111,6 +118,10 @@ extension DaemonReport {
     fileprivate init(_ node: Node) {
         self.init()
         version = node.string("version") ?? ""
+        groupShards = node.whole("group_shards").map(Int32.init(clamping:))
+        (rulesNumber, newestRulesNumber) = (
+            node.whole("rules_number").map(Int.init), node.whole("newest_rules_number").map(Int.init)
+        )
         failedChecks = node.elements("problems").compactMap(\.text)
         for member in node.children {
             if let figure = Figure(rawValue: member.memberName) { figures[figure] = member.measurement }
@@ -151,5 +162,5 @@ extension SourcesReport {
 }
 
 extension Node {
-    fileprivate func whole(_ name: StaticString) -> Int64? { member(name)?.integer.map(Int64.init) }
+    func whole(_ name: StaticString) -> Int64? { member(name)?.integer.map(Int64.init) }
 }

@@ -1,4 +1,4 @@
-// The statuses of a shop's services on this machine, taken together.
+// The statuses of a shop's services on this machine, taken together. With the key `services`, those of the whole group.
 import Model
 
 package struct ShopHealth: Sendable {
@@ -13,36 +13,67 @@ package struct ShopHealth: Sendable {
         }
     }
 
+    /// This machine's daemon or, if it has none, another of the group.
     package let daemon: Result<DaemonReport, TextFailure>
+    package let group: GroupHealth?
+    /// The shards of all daemons.
+    package let shards: [Int32: DaemonReport.Shard]
+    package let areDaemonsReady: Bool
     package private(set) var problems: [HealthProblem]
     package private(set) var sources: SourcesReport?
     package let unknownPaths: [String]
     package let pulls: [PullProgress]
-    /// Where the daemon listens.
+    /// Where the daemon listens, or the name of its instance if that is another.
     package var address = ""
     package var minutes: [MinuteSample] = []
 
     package static let unknown = ShopHealth(daemon: .failure(TextFailure(text: "the daemon's status is not available")))
 
-    /// `others` are the statuses of the other services.
-    package init(daemon: Result<ServiceStatus, TextFailure>, others: [ServiceStatus] = []) {
-        let own = (try? daemon.get()) ?? ServiceStatus()
-        let all = others + [own]
-        self.daemon = daemon.map(\.daemon)
-        // Services on one machine may see the same problem.
-        problems = (others.flatMap(\.problems).filter { !own.problems.contains($0) } + own.problems).gravestFirst
+    /// `daemon` and `others` are what the services on this machine have just said. They take the place of their reports
+    /// in `group`, which are a few seconds older. `noticed` are the problems that the caller has found itself.
+    package init(
+        daemon: Result<ServiceStatus, TextFailure>, others: [ServiceName: ServiceStatus] = [:],
+        group: GroupHealth? = nil,
+        noticed: [HealthProblem] = []
+    ) {
+        var local = others
+        local[.daemon] = try? daemon.get()
+        let remote = (group?.running ?? []).filter { $0.instance != group?.viewer || local[$0.service] == nil }
+        let (nearby, remoteDaemons) = (
+            ServiceName.allCases.compactMap { local[$0] }, remote.filter { $0.service == .daemon }
+        )
+        let daemons = [local[.daemon]].compactMap(\.self) + remoteDaemons.map(\.status)
+        let all = nearby + remote.map(\.status)
+        self.group = group
+        self.daemon = daemons.first.map { .success($0.daemon) } ?? daemon.map(\.daemon)
+        if local[.daemon] == nil { address = remoteDaemons.first?.instance ?? "" }
+        areDaemonsReady = !daemons.isEmpty && daemons.allSatisfy(\.daemon.failedChecks.isEmpty)
+        shards = daemons.reduce([:]) { $0.merging($1.daemon.shards) { first, _ in first } }
+        problems = (Self.merged(noticed + nearby.flatMap(\.problems), remote) + (group?.problems ?? [])).gravestFirst
         unknownPaths = all.flatMap(\.unknownPaths)
-        pulls = own.pulls
-        sources = own.sources
+        let runsIntake = daemons.first { $0.sources != nil } ?? daemons.first
+        (pulls, sources) = (runsIntake?.pulls ?? [], runsIntake?.sources)
         sources?.refusals = all.flatMap(\.refusals)
     }
 
-    /// While a service is absent or the daemon is not ready, a problem that is missing from the list may still exist.
-    var isComplete: Bool {
-        (try? daemon.get())?.failedChecks.isEmpty == true && !problems.contains { $0.kind == .serviceSilent }
+    /// Lists each problem once, although several services may see it. One that is not this machine's names its machines.
+    private static func merged(_ local: [HealthProblem], _ remote: [InstanceReport]) -> [HealthProblem] {
+        var distinct: [HealthProblem] = []
+        for problem in local + remote.flatMap(\.status.problems) where !distinct.contains(problem) {
+            distinct.append(problem)
+        }
+        return distinct.map { problem in
+            if local.contains(problem) { return problem }
+            let names = Set(remote.filter { $0.status.problems.contains(problem) }.map(\.instance)).sorted()
+            return HealthProblem(
+                problem.kind, "on \(names.joined(separator: ", ")): \(problem.text)", remedy: problem.remedy)
+        }
     }
 
-    /// Whether the daemon is ready, and no service has a problem.
+    /// While a service is absent or a daemon is not ready, a problem that is missing from the list may still exist.
+    var isComplete: Bool { areDaemonsReady && !problems.contains(where: \.kind.hidesOthers) }
+
+    /// Whether every daemon is ready, and no service has a problem.
     package var isWell: Bool { isComplete && problems.isEmpty }
 
     /// Adds what the intake has stored about the sources, in case it runs on another machine.
@@ -56,6 +87,7 @@ package struct ShopHealth: Sendable {
 
     package func write(to json: JSONWriter, now: Int64) {
         problems.write(to: json)
+        group?.write(to: json)
         switch daemon {
         case .success(let report):
             json.string("daemon_problem", nil)

@@ -66,6 +66,7 @@ package struct KafkaRequirements {
         let erased = configuration.erasure == nil ? [] : [outputs.erased]
         let profiles = configuration.version.writesProfiles ? [outputs.profiles] : []
         let copies = configuration.settings.snapshots.isInKafka ? [outputs.snapshots] : []
+        let health = configuration.settings.group == nil ? [] : [outputs.health]
         // Define a shell function rather than a variable, because the shell does not interpret quotes in a variable's
         // value.
         let program = "kafka-acls.sh --bootstrap-server \(server) --add --allow-principal \(principal)"
@@ -76,7 +77,8 @@ package struct KafkaRequirements {
         }
         add(["Read", "DescribeConfigs"], "topic", configuration.inputTopics)
         add(["Create", "Write", "DescribeConfigs"], "topic", ownTopics)
-        add(["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics + erased + profiles + copies)
+        add(
+            ["Read"], "topic", [outputs.journal, outputs.versions] + intakeTopics + erased + profiles + copies + health)
         add(["Delete"], "topic", [outputs.journal] + (configuration.erasure == nil ? [] : [outputs.events]) + copies)
         add(["Read"], "group", [kafka.group] + (topics.hasIntake ? [kafka.intakeGroup] : []))
         add(["Write"], "transactional-id", ["\(kafka.group)/"], "--resource-pattern-type prefixed")

@@ -133,6 +133,12 @@ package struct ConfigurationDraft {
             "http: { listen: \"127.0.0.1:\(port)\" }",
         ]
         lines += [
+            "",
+            "# The instances share one health, and never go back to older rules by accident (docs/operate/group.md).",
+            "# A service in this list must always run somewhere, so add 'cockpit' once you run one.",
+            "services: [daemon]",
+        ]
+        lines += [
             "", "# Copies of the snapshots let any instance take over any shard (docs/operate/failover.md).",
             "snapshots:", "  in_kafka: true",
         ]

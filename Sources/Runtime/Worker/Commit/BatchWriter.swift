@@ -77,7 +77,8 @@ final class BatchWriter: TransactionWriter {
         (events, sent) = (0, SentCounts())
         // A rules version belongs to no group.
         let versions = batch.versions.map { VersionsRecord(encodedVersion: $0.bytes).encoded(group: "") }
-        for (key, value) in batch.parts.flatMap(\.contacts) + batch.parts.compactMap(\.profileMarker) + versions {
+        let ofShards = batch.parts.flatMap(\.contacts) + batch.parts.compactMap(\.profileMarker)
+        for (key, value) in ofShards + versions + batch.origins {
             try messageWriter.add(
                 topic: messageWriter.topicIndex(topics.versions), partition: 0, key: key, value: value)
         }

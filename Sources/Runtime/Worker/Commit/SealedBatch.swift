@@ -44,6 +44,8 @@ struct SealedBatch: @unchecked Sendable {
     var versions: [(digest: Digest, bytes: [UInt8])]
     /// The event encoder for each rules version that the batch uses.
     var encoders: [Digest: EventEncoder]
+    /// The records for `rfm.versions` that say which sets of rules gave those versions.
+    var origins: [VersionsRecord.Encoded] = []
 }
 
 /// The result of a committer job. Any successful job ends as `committed`, even one that commits nothing, such as an

@@ -8,7 +8,7 @@ extension AssignmentRecovery {
     func attach(_ ledger: ContactLedger, to recovered: RecoveredShard) throws(WorkerFailure) {
         let shard = recovered.shard
         shard.ledger = ledger
-        ledger.follow(session.configuredVersion.version)
+        ledger.follow(session.targets.version(for: shard).version)
         var beginsAnew = shard.engine.isRecounting
         if case .newGenesis = recovered.point { beginsAnew = true }
         guard beginsAnew else { return }

@@ -63,7 +63,8 @@ extension ActiveShard {
     func firstFitWait(_ session: SessionContext) -> FirstFitWait? {
         guard let patience = session.options.firstFitPatience, let wait = possibleWait(session) else { return nil }
         // A silent fit that has arrived may still have to wait for the history's timers.
-        let (version, rules) = (session.configuredVersion.version, session.configuredVersion.rules)
+        let target = session.targets.version(for: shard)
+        let (version, rules) = (target.version, target.rules)
         guard version.fit?.isSilent == true || session.versions.published?.fits.isFirstAwaited(by: rules) == true
         else { return nil }
         return awaitsFitSince.map { session.ports.clock.elapsed() - $0 >= patience } == true ? nil : wait
@@ -72,7 +73,7 @@ extension ActiveShard {
     /// Returns true if the configured version must be installed at the shard's present clock. Bringing the clock up to
     /// date first would fire the timers that are waiting for the fit.
     func takesVersionSilently(_ session: SessionContext) -> Bool {
-        if session.configuredVersion.version.fit?.isSilent == true { return possibleWait(session) != nil }
+        if session.targets.version(for: shard).version.fit?.isSilent == true { return possibleWait(session) != nil }
         return firstFitWait(session) != nil
     }
 }

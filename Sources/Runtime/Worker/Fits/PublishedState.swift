@@ -1,5 +1,5 @@
 // What has been published for a consumer group in `rfm.versions` and controls its daemons: the fits, the edits, the
-// pause of actions, the undone imports and the restore marker.
+// pause of actions, the undone imports, the restore marker and the numbers of the rules.
 import Codec
 import Intake
 import Model
@@ -15,6 +15,7 @@ package struct PublishedState: Sendable, Equatable {
     /// Whether the group's `RestoreMarker` is set.
     package private(set) var isRestoring = false
     package private(set) var undoneImports: [UndoneImport] = []
+    package private(set) var ruleSets = RuleSets()
 
     package init(group: String) {
         self.group = group
@@ -33,6 +34,7 @@ package struct PublishedState: Sendable, Equatable {
             guard let undone = UndoneImport(record) else { return }
             undoneImports.append(undone)
             fits.discard(publishedIn: undone.period)
+        case .ruleSetNumber, .origin: ruleSets.add(record)
         case .rules, .history, .complete, .profileMarker, .accessMarker, .shopID: break
         }
     }

@@ -309,6 +309,7 @@ final class IntakeAssignment {
         }
         let readsOnlyPulls = ports.pulls?.goesFirst == true && mapper.watch.isPullingHistory
         records.onlyTopics = readsOnlyPulls ? Set(options.watch.pullPatience.keys) : nil
+        mapper.watch.noteUnread(ports.unreadSources())
         mapper.watch.noteWatermark(readUntil, answeredAt: records.answeredAt(member.source), now: now.knownTime)
         // Compute the read-until time before mapping more records, so that it covers only committed events.
         addReadUntil(records.caughtUpAt(member.source).map { min($0, partitionsCountedAt) }, &batch)

@@ -64,6 +64,10 @@ package struct IntakePorts: Sendable {
     package var clock: TrustedClock
     package var observer: any WorkerObserver
     package var pulls: PullExchange?
+    /// Returns true while another instance should run the intake, because it has newer mappings for the same sources.
+    package var standsBack: @Sendable () -> Bool = { false }
+    /// Returns the sources whose records have been waiting for minutes.
+    package var unreadSources: @Sendable () -> Set<String> = { [] }
 
     package init(
         source: @escaping @Sendable () throws(TransportFailure) -> any RecordSource,

@@ -36,10 +36,23 @@ package final class IntakeStage: Sendable {
     /// Runs one session after another until the intake is stopped or fails permanently. Each session starts from
     /// scratch, like a new process.
     package func run() {
-        control.runSessions(as: IntakeAssignment.workerNumber, ports.clock, ports.observer, session: runSession) { _ in
+        control.runSessions(as: IntakeAssignment.workerNumber, ports.clock, ports.observer, session: runUntilStopped) {
+            _ in
             // Fencing also leads to a new session, because the process that took over the intake may give it up again.
             control.stopRequested ? .stopped : nil
         }
+    }
+
+    /// Takes part in the intake's group, except while it stands back.
+    private func runUntilStopped() throws(WorkerFailure) {
+        repeat {
+            if ports.standsBack() {
+                control.statusStore.update { ($0.phase, $0.connectionProblem) = (.running, nil) }
+                control.pause(200, ports.clock)
+            } else {
+                try runSession()
+            }
+        } while !control.stopRequested
     }
 
     private func runSession() throws(WorkerFailure) {
@@ -55,7 +68,8 @@ package final class IntakeStage: Sendable {
     }
 }
 
-/// One session of the intake. It starts with new clients, and ends with a failure or a stop request.
+/// One session of the intake. It starts with new clients, and ends with a failure, with a stop request, or
+/// when this instance stands back.
 private final class IntakeSession {
     private var options: IntakeOptions
     private let ports: IntakePorts
@@ -79,7 +93,7 @@ private final class IntakeSession {
 
     func run() throws(WorkerFailure) {
         control.statusStore.update { $0.phase = .joining }
-        while !control.stopRequested {
+        while !control.stopRequested && !ports.standsBack() {
             control.statusStore.feedWatchdog()
             if let next = control.nextIntakeOptions.take() {
                 options = next
@@ -125,7 +139,8 @@ private final class IntakeSession {
     }
 
     func leaveIfEnding(after failure: WorkerFailure?) {
-        guard options.leavesGroup else { return }
+        // A member that stands back has to leave, or the group would keep the intake for it.
+        guard options.leavesGroup || failure == nil && !control.stopRequested else { return }
         endAssignment()
         member.leaveIfEnding(after: failure)
     }

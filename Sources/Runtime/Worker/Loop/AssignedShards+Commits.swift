@@ -35,7 +35,7 @@ extension AssignedShards {
         session.committer.commit(
             SealedBatch(
                 parts: ready.map(makePart), membership: membership, versions: unwrittenVersions,
-                encoders: encoders))
+                encoders: encoders, origins: session.targets.takeUnwritten(digests)))
     }
 
     /// Checks whether the batch in flight has been committed, and if so updates the metrics and the shards. Throws if

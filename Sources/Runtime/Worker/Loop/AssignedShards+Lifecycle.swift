@@ -7,6 +7,7 @@ import Threads
 extension AssignedShards {
     /// Commits each new shard's first journal record, the genesis, and starts fetching at the recovered offsets.
     func start(_ recovered: [RecoveredShard]) throws(WorkerFailure) {
+        for active in shards { try session.targets.checkTopics(of: active.shard) }
         try commitGeneses(zip(recovered, shards).filter { $0.0.point == .newGenesis }.map(\.1))
         // A snapshot from before this start may have no copy yet, and a quiet shard writes no other.
         for (result, active) in zip(recovered, shards) {
@@ -20,14 +21,15 @@ extension AssignedShards {
             offsets.merge(shardOffsets) { $1 }
         }
         do throws(TransportFailure) {
-            for active in shards where session.configuredVersion.version.writesProfiles {
+            for active in shards where session.targets.version(for: active.shard).version.writesProfiles {
                 try active.profiles.checkWhetherEmpty()
             }
             try source.assign(offsets)
         } catch { throw .transport(error) }
         // Reject an incompatible rules version now, before the worker reports that it is running.
-        for active in shards where active.shard.lastVersion != session.configuredVersion.digest {
-            try active.shard.checkCompatible(session.configuredVersion, session.versions)
+        for shard in shards.map(\.shard) {
+            let target = session.targets.version(for: shard)
+            if shard.lastVersion != target.digest { try shard.checkCompatible(target, session.versions) }
         }
     }
 

@@ -71,14 +71,16 @@ final class AssignedShards {
             return false
         }
         let didRead = try read(shard)
-        guard var slice = try nextSlice(active) else { return didRead }
+        try session.targets.checkTopics(of: shard)
+        let target = session.targets.version(for: shard)
+        guard var slice = try nextSlice(active, target) else { return didRead }
         slice.pausesActions = session.versions.pause?.isPaused == true
         // Subscribers may already have the results of the configured rules, so a catch-up must not end under older ones.
-        if shard.versionDigest != session.configuredVersion.digest { slice.hasReadGap = false }
+        if shard.versionDigest != target.digest { slice.hasReadGap = false }
         let wasCatchingUp = shard.engine.isCatchingUp
         pacer.noteSlice(at: ports.clock.elapsed())
         if slice.installsVersion {
-            shard.install(session.configuredVersion, slice: slice)
+            shard.install(target, slice: slice)
             active.profiles.noteInstall()
             if let until = shard.engine.windowsIncompleteUntil {
                 session.observe(.windowIncomplete(shard: shard.index, until: until))
@@ -112,14 +114,14 @@ final class AssignedShards {
         return records < options.bounds.maxRecords && bytes < options.bounds.maxEffectBytes
     }
 
-    private func nextSlice(_ active: ActiveShard) throws(WorkerFailure) -> Slice? {
-        let (shard, configured) = (active.shard, session.configuredVersion)
+    private func nextSlice(_ active: ActiveShard, _ target: KnownVersion) throws(WorkerFailure) -> Slice? {
+        let shard = active.shard
         shard.confirmOrderDates(to: ports.clock, headers: source.headers)
         let isSteady = ports.clock.isSteady
         let (wallTime, leaptTo) = ports.clock.read()
-        if (shard.versionDigest != configured.digest || active.profiles.needsSweep) && shard.engine.isSettled {
-            try shard.checkCompatible(configured, session.versions)
-            return sliceTowardsConfiguredVersion(active, wallTime: wallTime)
+        if (shard.versionDigest != target.digest || active.profiles.needsSweep) && shard.engine.isSettled {
+            try shard.checkCompatible(target, session.versions)
+            return slice(of: active, towards: target, wallTime: wallTime)
         }
         // Either the records' timestamps or the local clock may be wrong, and the local clock may be corrected at any
         // moment. Wait for the clock to settle rather than rejecting the records.
@@ -146,11 +148,11 @@ final class AssignedShards {
         return shard.cutSlice(wallTime: wallTime, endOffsets: endOffsets, history: (wait, counts))
     }
 
-    private func sliceTowardsConfiguredVersion(_ active: ActiveShard, wallTime: Int64) -> Slice? {
-        let (shard, configured) = (active.shard, session.configuredVersion)
+    private func slice(of active: ActiveShard, towards target: KnownVersion, wallTime: Int64) -> Slice? {
+        let shard = active.shard
         let step =
             active.takesVersionSilently(session)
-            ? .install : shard.step(towards: configured.version, wallTime: wallTime, endOffsets: endOffsets(of: shard))
+            ? .install : shard.step(towards: target.version, wallTime: wallTime, endOffsets: endOffsets(of: shard))
         switch step {
         case .wait:
             return nil
@@ -159,9 +161,9 @@ final class AssignedShards {
             slice.caughtUpAt = time
             return slice
         case .install:
-            var slice = Slice(version: configured.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
+            var slice = Slice(version: target.digest, wallTime: wallTime, caughtUpAt: nil, ranges: [])
             slice.installsVersion = true
-            session.observe(.versionInstalled(shard: shard.index, version: configured.digest.short))
+            session.observe(.versionInstalled(shard: shard.index, version: target.digest.short))
             return slice
         }
     }

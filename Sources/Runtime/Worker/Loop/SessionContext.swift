@@ -13,12 +13,14 @@ struct SessionContext {
     let reader: any LogReader
     let committer: Committer<BatchWriter>
     let versions: VersionCache
+    let targets: VersionTargets
 
     init(_ options: WorkerOptions, _ ports: WorkerPorts, _ control: WorkerControl) throws(TransportFailure) {
         self.options = options
         self.ports = ports
         self.control = control
         versions = VersionCache(source: options.source)
+        targets = VersionTargets(options, versions)
         do throws(RulesetProblem) {
             try versions.setConfigured(options.version, editing: options.editing)
         } catch { preconditionFailure("the configured rules passed validation but do not compile: \(error)") }
@@ -41,7 +43,7 @@ struct SessionContext {
 
     func observe(_ event: WorkerEvent) { ports.observer.observe(event, worker: options.number) }
 
-    /// The configured rules version. Every shard, the customer state of one partition, should be running it.
+    /// The rules version of this instance's file. `targets` says whether a shard should be running it.
     var configuredVersion: KnownVersion { versions.configured }
 
     /// The input topics of the configured rules version.
@@ -53,7 +55,8 @@ struct SessionContext {
         // Refresh the fit last. A reload caches the required fit before it publishes the new rules, so refreshing
         // afterwards always finds that fit.
         defer { versions.refresh(from: ports.fits) }
-        guard let (version, editing) = control.nextVersion.take() else { return }
+        guard let (version, editing, ruleSet) = control.nextVersion.take() else { return }
+        targets.ruleSet = ruleSet
         do throws(RulesetProblem) { try versions.setConfigured(version, editing: editing) } catch {
             preconditionFailure("the configured rules passed validation but do not compile: \(error)")
         }

@@ -34,6 +34,8 @@ package struct OutputTopics: Sendable {
     package var profiles = "rfm.profiles"
     /// The topic that holds copies of the shards' snapshots.
     package var snapshots = "rfm.snapshots"
+    /// The compacted topic in which each service reports its health to the others.
+    package var health = "rfm.health"
     package var deadLetters: String
     package var journal: String
     package var versions: String
@@ -93,6 +95,7 @@ package struct OutputTopics: Sendable {
             + (optional.contains(.erasure) ? [("erased", erased)] : [])
             + (optional.contains(.profiles) ? [("profiles", profiles)] : [])
             + (optional.contains(.snapshots) ? [("snapshots", snapshots)] : [])
+            + (optional.contains(.health) ? [("health", health)] : [])
     }
 
     /// Returns every partition that a batch from these shards may write to, given these ladders.
@@ -118,9 +121,10 @@ package struct OptionalOutputs: OptionSet, Sendable {
     package static let identity = OptionalOutputs(rawValue: 8)
     package static let erasure = OptionalOutputs(rawValue: 16)
     package static let profiles = OptionalOutputs(rawValue: 32)
-    /// Unlike the others, this one is no part of the rules.
+    /// Unlike the others, these two are no part of the rules.
     package static let snapshots = OptionalOutputs(rawValue: 64)
-    package static let all: OptionalOutputs = [.tags, .actions, .trials, .identity, .erasure, .profiles, .snapshots]
+    package static let health = OptionalOutputs(rawValue: 128)
+    package static let all = OptionalOutputs(rawValue: .max)
 
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 

@@ -78,9 +78,10 @@ final class ProfileRepair {
     /// Decides what the active and the configured version require. Call it before every live slice.
     func followVersion() {
         if marker.step == .wait && hasCaughtUp { marker.step = .fill }
-        let versions = (shard.versionDigest, session.configuredVersion.digest)
+        let target = session.targets.version(for: shard)
+        let versions = (shard.versionDigest, target.digest)
         guard exchange(&followedVersions, with: versions) != versions else { return }
-        let (configured, wasEmpty) = (session.configuredVersion.version, exchange(&wasEmpty, with: false))
+        let (configured, wasEmpty) = (target.version, exchange(&wasEmpty, with: false))
         isOn = configured.writesProfiles && shard.applier.version.writesProfiles
         erases = configured.erasesCustomers
         guard isOn || !marker.topic.isEmpty else { return }

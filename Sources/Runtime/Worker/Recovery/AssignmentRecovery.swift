@@ -49,6 +49,7 @@ struct AssignmentRecovery {
     func recover(_ retained: [Int32: Shard]) throws(WorkerFailure) -> [RecoveredShard] {
         let configured = session.configuredVersion.version.optionalOutputs
         let committed = try stableOffsets(using: configured)
+        try awaitClaim()
         var journals: [JournalHistory] = []
         for index in shards { journals.append(try journal(of: index)) }
         let ledger = ContactLedger(group: options.group, now: session.ports.clock.now())
@@ -93,12 +94,29 @@ struct AssignmentRecovery {
             }
             // A restore may have committed this journal after it was read, and before its marker was.
             if result.point == .newGenesis { try checkUnchanged(index, journal, committed) }
+            // A rebuild installs the rules of this instance's file.
+            if result.rebuildReason != nil,
+                let lead = journal.last.flatMap({ session.targets.lead(of: $0.record.version) })
+            {
+                throw .refused(
+                    "shard \(index) cannot be rebuilt, because it \(lead). \(Worker.outdatedFileInstructions)")
+            }
             try attach(ledger, to: result)
             if let lost = result.rebuildReason { session.observe(.rebuilt(shard: index, lost: lost)) }
             session.observe(.recovered(shard: index, from: result.point, batches: result.shard.replayQueue.count))
             recovered.append(result)
         }
         return recovered
+    }
+
+    /// Waits until the group has answered the claim of this process's rules, so that a start with new rules applies
+    /// nothing under the former ones. This follows `stableOffsets`, which ends the transactions that could block the claim.
+    private func awaitClaim() throws(WorkerFailure) {
+        guard let claim = session.ports.claim else { return }
+        while claim.firstOutcome == nil {
+            do throws(TransportFailure) { try context.pause() } catch { throw .transport(error) }
+        }
+        if case .refused(let reason)? = claim.firstOutcome { throw .misconfigured(reason) }
     }
 
     /// Reads a shard's journal. A broker that has just started may not know every topic yet, so a missing journal only

@@ -39,7 +39,7 @@ final class VersionCache {
     subscript(digest: Digest) -> KnownVersion? { known[digest] }
 
     /// The configured rules version with the active fit applied. Every shard, the customer state of one partition,
-    /// should be running this version.
+    /// should be running this version, unless it has newer rules (see `VersionTargets`).
     var configured: KnownVersion {
         guard let configuredVersion else { preconditionFailure("a follower has no configured rules version") }
         return configuredVersion.fitted

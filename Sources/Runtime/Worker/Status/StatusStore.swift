@@ -67,6 +67,10 @@ package struct WorkerStatus: Sendable, Equatable {
         package var tails: [String: InputTail] = [:]
         /// Records with an earlier timestamp are backfill.
         package var emitFrom = Int64.max
+        /// When this state began or was restored, in ms.
+        package var createdAt = Int64.min
+        /// The number of the shard's rules, or nil if the group does not number them.
+        package var rulesNumber: Int?
     }
 
     package struct Snapshot: Sendable, Equatable {

@@ -72,7 +72,8 @@ struct WorkerReporter {
                 isAwaitingImport: active.shard.engine.isAwaitingImport,
                 ordersKnownUntil: active.shard.engine.ordersKnownUntil,
                 awaitsFirstFit: active.firstFitWait(session.context) != nil, tails: active.shard.tails,
-                emitFrom: active.shard.engine.emitFrom)
+                emitFrom: active.shard.engine.emitFrom, createdAt: active.shard.genesis.createdAt,
+                rulesNumber: session.context.targets.number(of: active.shard.versionDigest))
         }
         var recovery: Int64?
         if let since = recoveryStartedAt, case .running = session.stage, !shards.contains(where: \.isReplaying) {

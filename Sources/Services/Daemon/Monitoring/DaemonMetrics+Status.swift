@@ -10,7 +10,6 @@ import TextIO
 import Worker
 
 extension DaemonMetrics {
-    private static let maxLagSeconds = 300.0
     private static let maxMemoryShare = 0.9
     /// A state that is ahead of the clock by fewer ms is soon right again without a repair.
     private static let maxStateLead: Int64 = 3_600_000
@@ -19,7 +18,8 @@ extension DaemonMetrics {
         var status = ServiceStatus()
         status.daemon = report
         status.sources = SourcesReport(intake?.intake)
-        status.problems = loadProblems(status.daemon) + unserved.problems + clockProblems + ruleProblems + otherProblems
+        status.problems =
+            memoryProblems(status.daemon) + unserved.problems + clockProblems + ruleProblems + otherProblems
         status.problems += (status.sources?.problems ?? []) + statusProblems + (backups?.problems ?? [])
         // One cause is one problem.
         if settings.lastReloadFailed { status.problems.removeAll { $0.kind == .configurationInvalid } }
@@ -36,7 +36,8 @@ extension DaemonMetrics {
         var report = DaemonReport()
         let (counts, totals) = StatusLine.sum(workers)
         report.version = programVersion
-        report.failedChecks = failedChecks
+        (report.failedChecks, report.groupShards) = (failedChecks, groupShards)
+        (report.rulesNumber, report.newestRulesNumber) = (rulesNumbers?.own, rulesNumbers?.newest)
         for (result, count) in counts.byResult { report.records[result] = count }
         for shard in workers.flatMap(\.shards) {
             report.shards[shard.index] = DaemonReport.Shard(
@@ -61,19 +62,12 @@ extension DaemonMetrics {
         return report
     }
 
-    private func loadProblems(_ report: DaemonReport) -> [HealthProblem] {
-        var problems: [HealthProblem] = []
-        // An imported record has the date of its order, so its age alone does not show how long it has waited.
-        let lag = min(report.figures[.lagSeconds] ?? 0, Double(monotonicNow - caughtUpAt) / 1_000)
-        if lag >= Self.maxLagSeconds {
-            let remedy = "watch 'rfmd top', and add processor cores if the lag does not shrink"
-            problems.append(HealthProblem(.lagHigh, "rfmd is \(Int(lag / 60)) minutes behind", remedy: remedy))
+    private func memoryProblems(_ report: DaemonReport) -> [HealthProblem] {
+        guard let used = report.figures[.memoryBytes], used >= Self.maxMemoryShare * Double(settings.memoryLimit) else {
+            return []
         }
-        if let used = report.figures[.memoryBytes], used >= Self.maxMemoryShare * Double(settings.memoryLimit) {
-            let text = "rfmd uses \(Int(used) >> 20) of its \(settings.memoryLimit >> 20) MiB of memory"
-            problems.append(HealthProblem(.memoryNearlyFull, text, remedy: "add memory before the system stops rfmd"))
-        }
-        return problems
+        let text = "rfmd uses \(Int(used) >> 20) of its \(settings.memoryLimit >> 20) MiB of memory"
+        return [HealthProblem(.memoryNearlyFull, text, remedy: "add memory before the system stops rfmd")]
     }
 
     private var clockProblems: [HealthProblem] {

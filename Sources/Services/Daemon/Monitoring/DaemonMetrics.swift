@@ -58,13 +58,14 @@ struct DaemonMetrics {
     /// The number of shards of all instances. It is nil on the embedded log, and until the brokers have responded.
     var groupShards: Int32?
     var unserved = UnservedShards.Finding()
+    /// These two are nil without the key `services`, and until the brokers have responded.
+    var rulesNumbers: (own: Int, newest: Int)?
+    var group: GroupHealth?
     /// The problems that do not follow from the values above.
     var otherProblems: [HealthProblem] = []
     /// The wall-clock time in milliseconds since the Unix epoch. Intervals use the monotonic time below.
     var now = TrustedClock.systemClocks().real
     var monotonicNow = TrustedClock.monotonic()
-    /// When no shard last had a lag, on that clock.
-    var caughtUpAt: Int64 = 0
     var usesWallClock = false
 
     var text: String {
@@ -88,6 +89,7 @@ struct DaemonMetrics {
         addRecoveries(to: &metrics)
         addShards(to: &metrics)
         addSnapshots(to: &metrics)
+        addGroup(to: &metrics)
         backups?.add(to: &metrics)
         if let log {
             metrics.add("rfmd_log_bytes", .gauge, "Size of the embedded log's files.", Double(log.bytes))
@@ -252,6 +254,27 @@ struct DaemonMetrics {
         metrics.add(
             "rfmd_snapshot_copy_failures_total", .counter, "Attempts to copy a snapshot to Kafka that failed.",
             Double(copies.failures))
+    }
+
+    // MARK: The group
+
+    private func addGroup(to metrics: inout MetricsText) {
+        if let group {
+            metrics.add(
+                "rfmd_group_problems", .gauge,
+                "The problems of the group as such, which no service reports about itself.",
+                group.problems.countsByKind)
+        }
+        guard let rulesNumbers else { return }
+        add("rfmd_rules_number", "The number of the rules that are in force in a shard.", to: &metrics) {
+            $0.rulesNumber.map(Double.init)
+        }
+        metrics.add(
+            "rfmd_file_rules_number", .gauge, "The number of the rules in this instance's file.",
+            Double(rulesNumbers.own))
+        metrics.add(
+            "rfmd_newest_rules_number", .gauge, "The highest number that the group has given to any rules.",
+            Double(rulesNumbers.newest))
     }
 
     // MARK: The intake

@@ -29,7 +29,6 @@ package final class HealthEndpoints: Sendable {
     /// The liveness check fails if the main loop of a worker or of the intake (the mapping and repartition stage) has
     /// not completed an iteration for this many milliseconds.
     private let stallLimitMilliseconds: Int64
-    private let caughtUpAt = Atomic(TrustedClock.monotonic())
     private let log: LocalLog?
     private let terms: TransportTerms
     private let stateFolder: String
@@ -56,11 +55,6 @@ package final class HealthEndpoints: Sendable {
         }
     }
 
-    func recordLag(of workers: [WorkerStatus]) {
-        let hasLag = workers.contains { $0.shards.contains { $0.lag ?? 0 > 0 } }
-        if !hasLag { caughtUpAt.store(TrustedClock.monotonic(), ordering: .relaxed) }
-    }
-
     func recordFailedReload() { settings.withLock { $0.lastReloadFailed = true } }
 
     package func attach(_ service: Service) { self.service.withLock { $0 = service } }
@@ -83,10 +77,11 @@ package final class HealthEndpoints: Sendable {
             areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
             backups: settings.backups?.status(makesBackups: makesBackups),
             otherProblems: diskProblems + otherServices().problems)
-        metrics.caughtUpAt = caughtUpAt.load(ordering: .relaxed)
+        (metrics.rulesNumbers, metrics.group) = (service?.numbering?.numbers, service?.numbering?.link.health)
         metrics.holdsEverything = service?.fits.current?.pause.holdsEverything == true
         metrics.otherProblems += service?.clock.problems ?? []
         metrics.otherProblems += service.map { $0.inputWatch.problems(of: $0) } ?? []
+        metrics.otherProblems += service.map { $0.unreadWatch.problems + $0.startWatch.problems } ?? []
         metrics.otherProblems += service?.pollers.problems ?? []
         metrics.otherProblems += service?.copying.problems(trimDenial: service?.trimmer.denial) ?? []
         metrics.otherProblems += metrics.fits?.problems ?? []

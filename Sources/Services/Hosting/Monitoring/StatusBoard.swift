@@ -1,5 +1,5 @@
 // Where one service finds the status of another. Services that share a process post theirs here. Otherwise, they are
-// asked over HTTP.
+// asked over HTTP. Those on other machines are known through the `GroupLink` of any service on this one.
 import Config
 import HTTPServer
 import Model
@@ -16,9 +16,11 @@ package final class StatusBoard: Sendable {
 
     private let hasAllServices: Bool
     private let posted = Mutex<[ServiceName: Posted]>([:])
-    /// A separate service that has never responded is no problem, because it may run on another machine.
+    /// Without the group's health, a separate service that has never responded is no problem, because it may run on
+    /// another machine.
     private let haveResponded = Mutex<Set<ServiceName>>([])
     private let shownState = Mutex<Int64?>(nil)
+    private let groupLink = Mutex<GroupLink?>(nil)
 
     package init(hasAllServices: Bool) { self.hasAllServices = hasAllServices }
 
@@ -26,6 +28,12 @@ package final class StatusBoard: Sendable {
     package var shownStateTime: Int64? {
         get { shownState.withLock { $0 } }
         set { shownState.withLock { $0 = newValue } }
+    }
+
+    /// The link of this process's service, or nil without the key `services`.
+    package var link: GroupLink? {
+        get { groupLink.withLock { $0 } }
+        set { groupLink.withLock { $0 = newValue } }
     }
 
     /// Any thread may call the closures. Only the sender has `destinations`, which is the body of its /status.
@@ -39,23 +47,29 @@ package final class StatusBoard: Sendable {
     /// Call this when a service has ended, because its closures keep its files and its memory.
     package func withdraw(_ service: ServiceName) { _ = posted.withLock { $0.removeValue(forKey: service) } }
 
-    package func health(_ settings: Settings) -> ShopHealth {
-        var silent: [HealthProblem] = []
+    /// `group` is for a command that has read the group's health itself.
+    package func health(_ settings: Settings, group: GroupHealth? = nil) -> ShopHealth {
         func ask(_ service: ServiceName, at listen: Located<String>?) -> Result<ServiceStatus, TextFailure> {
-            let result = Result { () throws(TextFailure) in try status(of: service, at: listen) }
-            if case .failure(let failure) = result, listen != nil, haveResponded.withLock({ $0.contains(service) }) {
-                let text = "the \(service) no longer responds: \(failure.text)"
-                silent.append(HealthProblem(.serviceSilent, text, remedy: "see why in its log, and start it again"))
-            }
-            return result
+            Result { () throws(TextFailure) in try status(of: service, at: listen) }
         }
         let daemon = ask(.daemon, at: settings.listen)
-        let others = [
-            ask(.receiver, at: settings.receive.routes.isEmpty ? nil : settings.receive.monitor),
-            ask(.sender, at: settings.destinations.isEmpty ? nil : settings.deliver.listen),
-        ].compactMap { try? $0.get() }
-        var health = ShopHealth(daemon: daemon, others: others + [ServiceStatus(problems: silent)])
-        health.address = settings.listen.flatMap { ListenAddress($0.value) }.map { $0.text(port: $0.port) } ?? ""
+        var results = [ServiceName.daemon: daemon]
+        if !settings.receive.routes.isEmpty { results[.receiver] = ask(.receiver, at: settings.receive.monitor) }
+        if !settings.destinations.isEmpty { results[.sender] = ask(.sender, at: settings.deliver.listen) }
+        let statuses = results.compactMapValues { try? $0.get() }
+        let group = group ?? link?.health ?? ServiceName.allCases.lazy.compactMap { statuses[$0]?.group }.first
+        var silent: [HealthProblem] = []
+        for case (let service, .failure(let failure)) in results where settings.group == nil {
+            guard haveResponded.withLock({ $0.contains(service) }) else { continue }
+            let text = "the \(service) no longer responds: \(failure.text)"
+            let problem = HealthProblem(.serviceSilent, text, remedy: "see why in its log, and start it again")
+            silent.append(problem)
+        }
+        var health = ShopHealth(
+            daemon: daemon, others: statuses, group: group, noticed: silent.sorted { $0.text < $1.text })
+        if health.address.isEmpty, let address = settings.listen.flatMap({ ListenAddress($0.value) }) {
+            health.address = address.text(port: address.port)
+        }
         return health
     }
 
@@ -95,8 +109,10 @@ extension ServiceStatus {
 
 extension [HealthProblem] {
     package func add(to metrics: inout MetricsText) {
-        metrics.add(
-            "rfmd_health_problems", .gauge, "The problems that this service reports.",
-            HealthProblem.Kind.allCases.map { kind in ([("kind", kind.rawValue)], Double(count { $0.kind == kind })) })
+        metrics.add("rfmd_health_problems", .gauge, "The problems that this service reports.", countsByKind)
+    }
+
+    package var countsByKind: [(labels: [(String, String)], value: Double)] {
+        HealthProblem.Kind.allCases.map { kind in ([("kind", kind.rawValue)], Double(count { $0.kind == kind })) }
     }
 }
