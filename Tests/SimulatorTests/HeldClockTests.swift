@@ -121,7 +121,7 @@ import Worker
         #expect(machine.customers(in: "lost").isSuperset(of: buyers))
         #expect(machine.committed(World.outputs.deadLetters).isEmpty)
         machine.kill()
-        Auditor(world, isComplete: false, inputs: world.options.topics, idleEndedAt: .min, observations: []).run()
+        Auditor(world, isComplete: false, rules: world.options.rules[0], idleEndedAt: .min, observations: []).run()
         #expect(world.violations == [])
     }
 }

@@ -400,6 +400,15 @@ import Testing
             })
     }
 
+    @Test func aShardThatGoesBackToOlderRulesIsDetected() {
+        #expect(
+            (1...UInt64(Mutation.shardGoesBack.seedBudget)).contains { seed in
+                Simulation.run(seed, mutation: .shardGoesBack).violations.contains {
+                    $0.contains("went back to rule set")
+                }
+            })
+    }
+
     /// The audit lets the ledger lack a finished one-off campaign, but no other entry.
     @Test func aMissingEntryInTheLedgerIsDetected() {
         let isDetected = (1...UInt64(Mutation.entriesNotWritten.seedBudget)).contains { seed in
@@ -452,7 +461,7 @@ extension Mutation {
         case .digestNotCompared, .staleKeysUnread, .announcementsForgotten, .recountSkipsRecord: 100
         case .undoneImportRead, .strangersOverlooked, .trimmedPastCopies, .damagedCopySealed: 25
         case .restoreNotCopied: 100
-        case .firstFitNotAwaited: 25
+        case .firstFitNotAwaited, .shardGoesBack: 25
         case .reloadRefits: 100
         case .unstableOffsets, .trimmedByFormerOwner: 200
         }

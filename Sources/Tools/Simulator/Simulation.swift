@@ -54,6 +54,7 @@ public enum Simulation {
         if mutation?.needsUndo ?? RestoreDrill.undoesImport(seed) { RestoreDrill.adaptForUndo(&options) }
         if mutation?.needsOwnFits ?? OwnFits.isEnabled(options) { OwnFits.adapt(&options) }
         if mutation?.needsCopies ?? CopyOptions.isEnabled(seed) { CopyOptions.adapt(&options) }
+        if mutation.map({ $0 == .shardGoesBack }) ?? RuleFiles.isEnabled(options) { RuleFiles.adapt(&options) }
         let world = World(options, mutation: mutation, printTraceLine: printTraceLine)
         world.trace.record(world.scheduler.now, "seed \(seed): \(world.options)")
         if options.hasIntake { world.trace.record(world.scheduler.now, "the intake reads \(world.sourceOptions)") }
@@ -213,7 +214,7 @@ public enum Simulation {
                 return
             }
             Auditor(
-                world, isComplete: !refused, inputs: faults.inputs, idleEndedAt: idleEndedAt,
+                world, isComplete: !refused, rules: faults.currentRules, idleEndedAt: idleEndedAt,
                 observations: cockpit?.observations ?? []
             ).run()
         }

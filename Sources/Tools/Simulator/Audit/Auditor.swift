@@ -56,21 +56,22 @@ struct Auditor {
     private let world: World
     /// True if the run consumed all input and then shut down gracefully.
     private let isComplete: Bool
-    /// The input topics of the rules version that was active at the end of the run.
-    private let inputs: [String]
+    /// The rule set that was active at the end of the run, and its input topics.
+    private let rules: Int
+    private var inputs: [String] { world.options.topics(rules) }
     /// The true time at which the last idle period ended, in ms.
     private let idleEndedAt: Int64
     /// The shard states that queries saw on the followers.
     private let observations: [SimulatedCockpit.ShardObservation]
 
     init(
-        _ world: World, isComplete: Bool, inputs: [String], idleEndedAt: Int64,
+        _ world: World, isComplete: Bool, rules: Int, idleEndedAt: Int64,
         observations: [SimulatedCockpit.ShardObservation]
     ) {
         self.observations = observations
         self.world = world
         self.isComplete = isComplete
-        self.inputs = inputs
+        self.rules = rules
         self.idleEndedAt = idleEndedAt
     }
 
@@ -90,6 +91,7 @@ struct Auditor {
             let journal = world.cluster.log(TopicPartition(topic: World.outputs.journal, partition: index))
             var shardAudit: ShardAudit?
             var fitAudit = FitAudit(world.fitPublisher.published)
+            var orderAudit = RuleOrderAudit(world)
             var revision = 0
             var readTopics: Set<String> = []
             var forgottenEvents: [TopicPartition: Int] = [:]
@@ -98,6 +100,8 @@ struct Auditor {
                     throw Violation("\(journal.partition), offset \(offset): not a valid journal record of this shard")
                 }
                 try fitAudit.check(record, writtenAt: entry.timestamp, versions)
+                let hasLostJournal = record.batch <= 1 && !journal.previousLogs.isEmpty
+                try orderAudit.check(record, writtenAt: entry.timestamp, hasLostJournal: hasLostJournal, versions)
                 for digest in record.slices.map(\.version) + [record.version] {
                     revision = try world.editPublisher.revision(of: versions[digest], from: revision)
                 }
@@ -137,6 +141,7 @@ struct Auditor {
             if isComplete { try fitAudit.checkFinal(shardAudit) }
             try ContactAudit(world).check(shardAudit)
             if isComplete {
+                try orderAudit.checkFinal(versions[shardAudit.last.version], rules: rules)
                 try world.editPublisher.checkFinal(versions[shardAudit.last.version])
                 try ProfileAudit(world: world).check(shardAudit.engine, versions[shardAudit.last.version], shard: index)
             }

@@ -152,6 +152,8 @@ public enum Mutation: String, CaseIterable, Sendable {
     case firstFitNotAwaited
     /// A reload publishes a new fit, and not the one in force with further values.
     case reloadRefits
+    /// A worker overlooks which rules gave a shard's version, and so installs those of its older file.
+    case shardGoesBack
 
     var needsOwnFits: Bool { self == .firstFitNotAwaited || self == .reloadRefits }
     var needsCopies: Bool { [.trimmedPastCopies, .damagedCopySealed, .restoreNotCopied].contains(self) }
@@ -255,6 +257,7 @@ public enum Mutation: String, CaseIterable, Sendable {
             faults = []
             (options.records, options.snapshotEvery, options.snapshotsKept) = (160, 100, 100)
         case .trimmedPastCopies, .damagedCopySealed: (faults, options.snapshotEvery) = ([], 400)
+        case .shardGoesBack: (faults, options.faultMilliseconds) = ([], 600)
         case .suspendDropped: faults = [.newVersion]
         case .entriesNotWritten:
             faults = []
@@ -346,6 +349,7 @@ public enum Mutation: String, CaseIterable, Sendable {
         case (.newerRefusalsUnread, .history), (.newerRefusalsUnread, .complete), (.newerRefusalsUnread, .pause):
             isRestore
         case (.revisionOverlooked, .edit(number: 2, _)): !isRestore && !process.instance.hasPrefix("editor")
+        case (.shardGoesBack, .origin): true
         case (.pauseIgnored, .pause), (.halfRestoredStarted, .restoreMarker), (.undoneImportRead, .undoneImport):
             !isRestore
         default: false

@@ -67,8 +67,9 @@ final class FaultInjector {
         startCount += 1
         let hasLateClock = !isHealed && options.faults.contains(.lateClock) && clockRandom.one(in: 2)
         let behind = hasLateClock ? clockRandom.pick([3_600_000, 3 * 86_400_000] as [Int64]) : 0
+        let rules = world.ruleFiles.file(of: instance, current: currentRules)
         let process = SimulatedProcess(
-            world, name: "\(instance)#\(startCount)", instance: instance, version: options.rules[rulesIndex],
+            world, name: "\(instance)#\(startCount)", instance: instance, version: rules,
             rebuilds: usesRebuild,
             skew: random.int64(-50...50) - behind)
         processes.removeAll { $0.isDead && $0.fibers.isEmpty }
@@ -81,7 +82,7 @@ final class FaultInjector {
         }
         world.trace.record(
             scheduler.now,
-            "\(process.name): starts with rules \(options.rules[rulesIndex])\(usesRebuild ? ", --rebuild" : "")")
+            "\(process.name): starts with rules \(rules)\(usesRebuild ? ", --rebuild" : "")")
         process.start()
         if !isHealed && options.faults.contains(.killAtPoint) && random.one(in: 2) {
             process.crashPointsLeft = random.int(0...random.pick([100, 1_000, 6_000]))
@@ -101,6 +102,9 @@ final class FaultInjector {
                     world.report("\(process.name) was fenced although no other process took its name: \(text)")
                 }
             case .refused(let text, _) where options.hasRestores && text.contains("a restore of this group has not"):
+                break
+            // It is restarted until its file has been updated, or another instance has rebuilt the shard.
+            case .refused(let text, _) where usesRebuild && text.contains("cannot be rebuilt, because it has rules"):
                 break
             case .refused(let text, _):
                 world.statistics.refusals += 1
@@ -180,14 +184,18 @@ final class FaultInjector {
             if process.isPaused { process.resume() }
         }
         // A change of inputs takes effect only when every process has been restarted with it.
-        for process in alive where inputs != options.topics(process.version) {
+        // Numbered rules may be a rollback, which takes the same.
+        world.ruleFiles.updateAll()
+        for process in alive where inputs != options.topics(process.version) || options.numbersRules {
             process.requestStop()
         }
         for name in desiredInstances { startLater(name) }
     }
 
     /// The input topics that a process would read if it started now.
-    var inputs: [String] { options.topics(options.rules[rulesIndex]) }
+    var inputs: [String] { options.topics(currentRules) }
+    /// The rule set of the latest file.
+    var currentRules: Int { options.rules[rulesIndex] }
 
     // MARK: Fault injection
 
@@ -206,7 +214,8 @@ final class FaultInjector {
 
     private func inject(_ fault: Fault) {
         switch fault {
-        case .kill, .killAtPoint, .powerLoss, .pause, .restart, .scale, .takeOver, .diskLost: injectProcessFault(fault)
+        case .kill, .killAtPoint, .powerLoss, .pause, .restart, .scale, .takeOver, .diskLost, .staleFile:
+            injectProcessFault(fault)
         case .diskFull, .diskBroken, .diskUnreadable, .slowDisk, .bitRot, .misnamedFile, .wipe: injectDiskFault(fault)
         case .retention, .unreadDeleted: applyRetention(includingUnread: fault == .unreadDeleted)
         case .journalRecreated, .inputRecreated:
@@ -248,6 +257,10 @@ final class FaultInjector {
                     start(victim.instance)
                 }
             }
+        case .staleFile:
+            traceFault("\(victim.name) restarts from an old image")
+            world.ruleFiles.restoreImage(of: victim.instance, from: options.rules[...rulesIndex])
+            victim.requestStop()
         case .restart:
             traceFault("restart \(victim.name)")
             victim.requestStop()
@@ -255,6 +268,7 @@ final class FaultInjector {
             if desiredInstances.count > options.processes {
                 traceFault("remove a process")
                 let name = desiredInstances.removeLast()
+                world.ruleFiles.remove(name)
                 for process in alive where process.instance == name { process.requestStop() }
             } else {
                 traceFault("add a process")
@@ -386,13 +400,14 @@ final class FaultInjector {
                 rulesIndex += 1
                 world.fitPublisher.extend(for: options.rules[rulesIndex], after: options.rules[rulesIndex - 1])
                 traceFault("rules \(options.rules[rulesIndex]) apply to every process that starts from now on")
+                world.ruleFiles.forgetSome(of: desiredInstances, former: options.rules[rulesIndex - 1])
                 guard let victim = alive.isEmpty ? nil : random.pick(alive) else { return }
                 victim.requestStop()
                 // Some processes reload the rules, as with `systemctl reload`. A reload cannot change the inputs.
                 for process in alive where process !== victim && reloadRandom.one(in: 2) {
                     if options.topics(process.version) != inputs { continue }
                     traceFault("\(process.name) reloads the rules")
-                    process.reload(version: options.rules[rulesIndex])
+                    process.reload(version: world.ruleFiles.file(of: process.instance, current: currentRules))
                 }
             }
         }

@@ -58,11 +58,13 @@ enum Fault: CaseIterable {
     case replayKilled
     /// A process is killed, and its machine loses its disk for good. Only runs with the state in Kafka have this.
     case diskLost
+    /// A machine restarts with an earlier file. Only runs that number their rules have this.
+    case staleFile
 
     /// The faults that are drawn from separate random generators, so that they do not change the rest of a seed's
     /// scenario.
     static let drawnSeparately: [Fault] = [
-        .skippedMarkers, .hungProducer, .lateRequest, .lateClock, .registryDown, .replayKilled, .diskLost,
+        .skippedMarkers, .hungProducer, .lateRequest, .lateClock, .registryDown, .replayKilled, .diskLost, .staleFile,
     ]
 }
 
@@ -112,6 +114,8 @@ struct Options {
     /// Nil unless rfmd makes the fits itself.
     var ownFits: OwnFits?
     var hasEdits = false
+    /// True if the instances number their rules, and may have different files.
+    var numbersRules = false
     /// True if two of the rule sets declare portraits (customer attributes), tags and playbooks (automated campaigns).
     var hasPortraits = false
     /// True if `identity` (merging of customer ids) and `erasure` are configured. The intake's events are then the only

@@ -56,6 +56,8 @@ final class SimulatedProcess: @unchecked Sendable {
     private var fitWatcher: FitWatcher?
     /// Each reload reads the fits with a watcher of its own, which must also end with the process.
     private var reloadWatchers: [FitWatcher] = []
+    /// The claims for the rules of the start and of the latest reload, in a run that numbers its rules.
+    private var claims: (start: RuleSetClaim?, reload: RuleSetClaim?)
     private var copier: TopicCopier?
     private var endedCount = 0
     private var observer: TraceObserver
@@ -136,9 +138,10 @@ final class SimulatedProcess: @unchecked Sendable {
         mutated = SlowSnapshotStorage(mutated, world, self)
         let housekeeper = SimulatedHousekeeper(world, self, storage: storage)
         copier = startCopier(storage, observer)
+        if world.options.numbersRules { claims.start = world.ruleFiles.claim(version, after: .start, self, fits) }
         for number in 0..<world.options.workers {
             var ports = ports(number, mutated, world.mutation?.housekeeper(housekeeper, world, self) ?? housekeeper)
-            (ports.copies, ports.copier) = (copies, copier)
+            (ports.copies, ports.copier, ports.claim) = (copies, copier, claims.start)
             let worker = Worker(options(number), ports)
             workers.append(worker)
             world.scheduler.start("\(name) worker \(number)", self) { [unowned self] in
@@ -158,6 +161,7 @@ final class SimulatedProcess: @unchecked Sendable {
     }
 
     func reload(version number: Int) {
+        if world.options.numbersRules { return numberAndApply(version: number) }
         guard world.options.ownFits != nil else { return apply(version: number) }
         // The daemon reads the extended fit before it gives its workers the rules that need it.
         let watcher = startFitWatcher()
@@ -169,15 +173,34 @@ final class SimulatedProcess: @unchecked Sendable {
         }
     }
 
+    /// The claim reads all that has been published before, which includes an extended fit.
+    private func numberAndApply(version number: Int) {
+        claims.reload?.requestStop()
+        if number == version { return }
+        let claim = world.ruleFiles.claim(number, after: .reload, self, fits)
+        claims.reload = claim
+        world.scheduler.start("\(name) reload", self) { [unowned self] in
+            while claim.firstOutcome == nil && claims.reload === claim && !isDead { clock.sleep(50) }
+            guard claim.firstOutcome == .numbered, claims.reload === claim, !isDead else { return }
+            claims.start?.requestStop()
+            world.ruleFiles.announce(number, as: instance)
+            apply(version: number)
+        }
+    }
+
+    private var ruleSet: Digest? { world.options.numbersRules ? RuleFiles.digest(ofSet: version) : nil }
+
     private func apply(version number: Int) {
         version = number
-        for worker in workers { worker.reload(world.versions[number], editing: world.editPublisher.rules(number)) }
+        for worker in workers {
+            worker.reload(world.versions[number], editing: world.editPublisher.rules(number), ruleSet: ruleSet)
+        }
         watchFitsIfNeeded()
     }
 
     private func watchFitsIfNeeded() {
         let needsFit = world.options.hasFits && (try? world.versions[version].ruleset().needsFit) == true
-        guard fitWatcher == nil, needsFit || world.options.hasEdits else { return }
+        guard fitWatcher == nil, needsFit || world.options.hasEdits || world.options.numbersRules else { return }
         fitWatcher = startFitWatcher()
     }
 
@@ -200,7 +223,7 @@ final class SimulatedProcess: @unchecked Sendable {
             snapshotsKept: options.snapshotsKept, allowsRebuild: rebuilds)
         workerOptions.bounds = options.bounds
         if world.mutation != .firstFitNotAwaited { workerOptions.firstFitPatience = options.ownFits?.patience }
-        workerOptions.editing = world.editPublisher.rules(version)
+        (workerOptions.editing, workerOptions.ruleSet) = (world.editPublisher.rules(version), ruleSet)
         if world.mutation == .holdoutByShardCount && world.statistics.restores > 0 {
             for index in workerOptions.version.playbooks.indices {
                 workerOptions.version.playbooks[index].salt += String(options.shards)
@@ -260,6 +283,7 @@ final class SimulatedProcess: @unchecked Sendable {
         intake?.requestStop()
         fitWatcher?.requestStop()
         for watcher in reloadWatchers { watcher.requestStop() }
+        for claim in [claims.start, claims.reload] { claim?.requestStop() }
         for follower in followers { follower.requestStop() }
     }
 
@@ -290,7 +314,7 @@ final class SimulatedProcess: @unchecked Sendable {
     /// Breaks the reference cycles at the end of a run.
     func dispose() {
         workers = []
-        (fitWatcher, reloadWatchers, copier) = (nil, [], nil)
+        (fitWatcher, reloadWatchers, copier, claims) = (nil, [], nil, (nil, nil))
         (intake, watermarkReader, followers) = (nil, nil, [])
         fibers = []
         pausedFibers = []

@@ -31,6 +31,7 @@ final class World: @unchecked Sendable {
     private(set) var disk: SimulatedDisk!
     private(set) var fitPublisher: FitPublisher!
     private(set) var editPublisher: EditPublisher!
+    private(set) var ruleFiles: RuleFiles!
     let mutation: Mutation?
 
     private var consumers: [SimulatedSource] = []
@@ -108,6 +109,7 @@ final class World: @unchecked Sendable {
         scheduleSessionExpiry()
         fitPublisher = FitPublisher(self)
         editPublisher = EditPublisher(self)
+        ruleFiles = RuleFiles(self)
     }
 
     /// The topics that rfmd creates, with their partition counts.
