@@ -85,7 +85,8 @@ def check_alert(site: Installation, count: int) -> None:
         return re.findall(r"(?m)^(rfmd_deliver_orphaned_messages.*) (.+)", request(site.ports["sender"], "/metrics")[1])
 
     site.wait_for("the metric of orphaned messages", samples)
-    alert = {"exp_labels": {"severity": "warning", "destination": "crm"}, "exp_annotations": {
+    labels = {"severity": "warning", "problem": "messages_orphaned", "destination": "crm"}
+    alert = {"exp_labels": labels, "exp_annotations": {
         "summary": "messages wait for a destination that is not configured",
         "description": f"Messages waiting for crm: {count}. Restore the name, or run {MOVE} "
                        "or rfmd deliver discard crm --orphaned.",

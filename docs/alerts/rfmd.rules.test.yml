@@ -85,6 +85,7 @@ tests:
           - { labels: '{alertname="RfmdRefitHeldBack"}', value: 1 }
           - { labels: '{alertname="RfmdActionsPaused"}', value: 1 }
           - { labels: '{alertname="RfmdSourceStopped"}', value: 2 }
+          - { labels: '{alertname="RfmdOrdersRejected"}', value: 1 }
           - { labels: '{alertname="RfmdDiskNearlyFull"}', value: 1 }
           - { labels: '{alertname="RfmdEditUnusable"}', value: 1 }
           - { labels: '{alertname="RfmdRecoversOften"}', value: 1 }
@@ -108,14 +109,16 @@ tests:
           - { labels: '{alertname="RfmdBackupOld", instance="stopped"}', value: 1 }
           - { labels: '{alertname="RfmdBackupMissing", instance="never"}', value: 1 }
 
-  # A disk that is nearly full has an alert of its own.
+  # The embedded log's disk has an alert of its own, but the disk of an instance on Kafka has none.
   - interval: 1m
     input_series:
       - { series: 'rfmd_health_problems{kind="backup_failed"}', values: '1x10' }
       - { series: 'rfmd_health_problems{kind="webhooks_missed"}', values: '0x10' }
       - { series: 'rfmd_health_problems{kind="source_without_events"}', values: '1x10' }
       - { series: 'rfmd_health_problems{kind="changes_unannounced"}', values: '1x10' }
-      - { series: 'rfmd_health_problems{kind="disk_nearly_full"}', values: '1x10' }
+      - { series: 'rfmd_health_problems{instance="log", kind="disk_nearly_full"}', values: '1x10' }
+      - { series: 'rfmd_log_free_disk_bytes{instance="log"}', values: '1000x10' }
+      - { series: 'rfmd_health_problems{instance="kafka", kind="disk_nearly_full"}', values: '1x10' }
     promql_expr_test:
       - expr: 'count by (kind) (ALERTS{alertname="RfmdProblem", alertstate="firing"})'
         eval_time: 8m
@@ -123,6 +126,27 @@ tests:
           - { labels: '{kind="backup_failed"}', value: 1 }
           - { labels: '{kind="source_without_events"}', value: 1 }
           - { labels: '{kind="changes_unannounced"}', value: 1 }
+          - { labels: '{kind="disk_nearly_full"}', value: 1 }
+
+  # Orders that are all rejected, a dead cockpit and an absent service page somebody. Records that are only skipped do not.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_source_unreadable{instance="source", topic="orders"}', values: '1x10' }
+      - { series: 'rfmd_health_problems{instance="direct", kind="source_without_events"}', values: '1x10' }
+      - { series: 'rfmd_records_rejected_total{instance="direct", reason="not_json"}', values: '0+100x10' }
+      - { series: 'rfmd_health_problems{instance="skipped", kind="source_without_events"}', values: '1x10' }
+      - { series: 'rfmd_records_rejected_total{instance="skipped", reason="not_json"}', values: '3x10' }
+      - { series: 'up{job="rfmd", instance="direct"}', values: '1x10' }
+      - { series: 'up{job="rfmd-cockpit", instance="cockpit"}', values: '0x10' }
+      - { series: 'rfmd_group_problems{job="rfmd", instance="direct", kind="service_absent"}', values: '1x10' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{severity="critical", alertstate="firing"})'
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="RfmdOrdersRejected", instance="source"}', value: 1 }
+          - { labels: '{alertname="RfmdOrdersRejected", instance="direct"}', value: 1 }
+          - { labels: '{alertname="RfmdCockpitDown", instance="cockpit"}', value: 1 }
+          - { labels: '{alertname="RfmdServiceAbsent"}', value: 1 }
 
   # Of three groups, one serves all shards, one has lost an instance, and one has an instance that is stuck.
   - interval: 1m
@@ -199,7 +223,7 @@ tests:
       - eval_time: 20m
         alertname: RfmdDeliveryOrphaned
         exp_alerts:
-          - exp_labels: { severity: warning, destination: crm }
+          - exp_labels: { severity: warning, problem: messages_orphaned, destination: crm }
             exp_annotations:
               summary: messages wait for a destination that is not configured
               description: >-
@@ -259,3 +283,23 @@ tests:
           - { labels: '{alertname="RfmdErasureRejected"}', value: 4 }
           - { labels: '{alertname="RfmdMergeRejected"}', value: 1 }
           - { labels: '{alertname="RfmdMergeStalled"}', value: 1 }
+
+  # On a, the latest orders were rejected. On b, all of the last 100 records were. On c, the mapping only skips them.
+  - interval: 1m
+    input_series:
+      - { series: 'rfmd_source_unreadable{instance="a", topic="orders"}', values: '1x20' }
+      - { series: 'rfmd_health_problems{instance="b", kind="source_without_events"}', values: '1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="b", reason="not_json"}', values: '0+10x20' }
+      - { series: 'rfmd_health_problems{instance="c", kind="source_without_events"}', values: '1x20' }
+      - { series: 'rfmd_intake_records_rejected_total{instance="c", reason="not_json"}', values: '0x20' }
+      - { series: 'up{job="rfmd-cockpit", instance="d"}', values: '0x20' }
+      - { series: 'rfmd_group_problems{job="rfmd", instance="e", kind="service_absent"}', values: '1x20' }
+      - { series: 'up{job="rfmd", instance="e"}', values: '1x20' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{severity="critical", alertstate="firing"})'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="RfmdOrdersRejected", instance="a"}', value: 1 }
+          - { labels: '{alertname="RfmdOrdersRejected", instance="b"}', value: 1 }
+          - { labels: '{alertname="RfmdCockpitDown", instance="d"}', value: 1 }
+          - { labels: '{alertname="RfmdServiceAbsent"}', value: 1 }

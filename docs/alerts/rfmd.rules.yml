@@ -30,6 +30,15 @@ groups:
           summary: nobody serves some of rfmd's shards
           description: "No instance has served some shards, or the intake, for two minutes. Their customers get no events."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdShardsUnserved"
+      - alert: RfmdServiceAbsent
+        expr: >-
+          max by (job) (rfmd_group_problems{kind="service_absent"}) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: a service that must exist runs nowhere
+          description: "No machine of the group runs a cockpit, a sender or a receiver that it needs. `rfmd status` says which."
+          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdServiceAbsent"
       - alert: RfmdBrokersAway
         expr: rfmd_brokers_reachable == 0
         for: 5m
@@ -41,7 +50,7 @@ groups:
       - alert: RfmdLagGrows
         expr: rfmd_lag_seconds > 300 and deriv(rfmd_lag_records[10m]) >= 0
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: lag_high }
         annotations:
           summary: rfmd is falling behind
           description: "The oldest uncommitted record of shard {{ $labels.shard }} is {{ $value | humanizeDuration }} old, and the lag is not shrinking."
@@ -49,7 +58,7 @@ groups:
       - alert: RfmdIntakeLagGrows
         expr: rfmd_intake_lag_seconds > 300 and deriv(rfmd_intake_lag_records[10m]) >= 0
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: lag_high }
         annotations:
           summary: the intake is falling behind
           description: "The oldest unprocessed source record is {{ $value | humanizeDuration }} old, and the lag is not shrinking. No timer fires until that record is read."
@@ -70,6 +79,17 @@ groups:
           summary: rfmd is rejecting records
           description: "About {{ $value | humanize }} records were rejected in 15 minutes with the reason {{ $labels.reason }}. They are in the dead-letter topic."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdRecordsRejected"
+      - alert: RfmdOrdersRejected
+        expr: >-
+          rfmd_source_unreadable == 1
+          or rfmd_health_problems{kind="source_without_events"} > 0 and on (instance) (
+          increase(rfmd_records_rejected_total[1h]) > 0 or increase(rfmd_intake_records_rejected_total[1h]) > 0)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: rfmd rejects all orders of an input
+          description: "{{ $labels.instance }} can use none of the latest records, so customers look silent although they have ordered."
+          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdOrdersRejected"
       - alert: RfmdErasureRejected
         expr: >-
           sum by (instance, reason) (increase(rfmd_records_rejected_total{reason=~"erasure_off|erases_alias|limit_erasures"}[1h])) > 0 or sum by (instance, reason) (increase(rfmd_intake_records_rejected_total{reason=~"erasure_off|erases_alias|limit_erasures"}[1h])) > 0
@@ -105,7 +125,7 @@ groups:
       - alert: RfmdMemoryNearLimit
         expr: process_resident_memory_bytes / on (instance, job) rfmd_memory_limit_bytes > 0.9
         for: 15m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: memory_nearly_full }
         annotations:
           summary: rfmd is close to its memory limit
           description: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit. The kernel kills the process if it exceeds the limit."
@@ -118,6 +138,15 @@ groups:
           summary: a shard is close to its size limit
           description: "Shard {{ $labels.shard }} uses {{ $value | humanizePercentage }} of limits.bytes_per_shard. At the limit, new customers are rejected."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdStateNearLimit"
+      - alert: RfmdCockpitDown
+        expr: >-
+          up{job="rfmd-cockpit"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: the cockpit is down
+          description: "{{ $labels.instance }} does not respond. Lookups fail, and messages that need a contact wait."
+          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdCockpitDown"
       - alert: RfmdCockpitDefect
         expr: increase(rfmd_cockpit_defects_total[1d]) > 0
         labels: { severity: critical }
@@ -136,14 +165,14 @@ groups:
       - alert: RfmdConfigurationRefused
         expr: rfmd_config_last_reload_successful == 0
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: reload_rejected }
         annotations:
           summary: rfmd rejected a new configuration
           description: "{{ $labels.instance }} keeps using the previous configuration. Its next start reads the file again, and may fail."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdConfigurationRefused"
       - alert: RfmdBackupOld
         expr: time() - (rfmd_backup_last_success_timestamp_seconds > 0) > 30 * 3600 and rfmd_backup_scheduled == 1
-        labels: { severity: warning }
+        labels: { severity: warning, problem: backup_overdue }
         annotations:
           summary: the nightly backup is overdue
           description: "The last good backup of {{ $labels.instance }} is {{ $value | humanizeDuration }} old."
@@ -157,17 +186,9 @@ groups:
           summary: there is no backup
           description: "{{ $labels.instance }} finds no good backup in backup.folder."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdBackupMissing"
-      - alert: RfmdProblem
-        expr: rfmd_health_problems{kind=~"backup_(unreachable|unmounted|failed|of_other_shop)|secret_missing|configuration_invalid|webhooks_missed|orders_not_(updated|counted)|status_unknown|source_without_events|changes_unannounced|pull_failed|snapshot_copies_failing"} > 0
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: rfmd needs attention
-          description: "{{ $labels.instance }} reports the problem {{ $labels.kind }}."
-          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdProblem"
       - alert: RfmdActionsPaused
         expr: rfmd_actions_paused == 1
-        labels: { severity: warning }
+        labels: { severity: warning, problem: actions_paused }
         annotations:
           summary: campaign actions are paused
           description: "{{ $labels.instance }} may have lost opt-outs or campaign entries, and contacts nobody until rfmd resume."
@@ -175,7 +196,7 @@ groups:
       - alert: RfmdSourceStopped
         expr: rfmd_source_quiet == 1 or rfmd_source_unreadable == 1
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: source_stopped }
         annotations:
           summary: a source has stopped delivering
           description: "{{ $labels.instance }} gets nothing usable from {{ $labels.topic }}, so customers may look silent although they have ordered."
@@ -183,14 +204,14 @@ groups:
       - alert: RfmdDiskNearlyFull
         expr: rfmd_log_free_disk_bytes < 2^30
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: disk_nearly_full }
         annotations:
           summary: the disk is nearly full
           description: "{{ $labels.instance }} will refuse webhooks once less than 128 MiB is free."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdDiskNearlyFull"
       - alert: RfmdEditUnusable
         expr: rfmd_edits_unusable > 0
-        labels: { severity: warning }
+        labels: { severity: warning, problem: edits_left_out }
         annotations:
           summary: an edit from the cockpit is not in force
           description: "{{ $labels.instance }} runs its rules without an edit that it cannot use."
@@ -214,7 +235,7 @@ groups:
         expr: >-
           rfmd_deliver_paused{reason!="throttled"} == 1
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: destination_paused }
         annotations:
           summary: a destination is paused
           description: "{{ $labels.destination }} is {{ $labels.reason }}. Its events are queued."
@@ -240,7 +261,7 @@ groups:
         expr: >-
           rfmd_deliver_orphaned_messages > 0
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, problem: messages_orphaned }
         annotations:
           summary: messages wait for a destination that is not configured
           description: >-
@@ -303,3 +324,24 @@ groups:
           summary: most webhooks fail verification
           description: "The secret of {{ $labels.route }} may be wrong."
           runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdWebhooksRefused"
+      - alert: RfmdGroupProblem
+        expr: >-
+          max by (job, kind) (rfmd_group_problems{kind!="service_absent"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: the group of instances needs attention
+          description: "The group has the problem {{ $labels.kind }}. `rfmd status` names the machines."
+          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdGroupProblem"
+      # This rule fires for every kind of problem, also for a future one, unless an alert above is already about it. Such an
+      # alert has the label `problem`.
+      - alert: RfmdProblem
+        expr: >-
+          rfmd_health_problems{kind!="shards_unserved"} > 0
+          unless on (instance, kind) label_replace(ALERTS{problem!=""}, "kind", "$1", "problem", "(.+)")
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: rfmd needs attention
+          description: "{{ $labels.instance }} reports the problem {{ $labels.kind }}."
+          runbook_url: "file:///usr/share/doc/rfmd/operate/monitor.md#RfmdProblem"
