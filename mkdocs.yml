@@ -78,6 +78,7 @@ nav:
       - operate/move.md
       - operate/kafka.md
       - operate/failover.md
+      - operate/group.md
   - Reference:
       - reference/configuration.md
       - reference/commands.md
@@ -119,5 +120,6 @@ nav:
           - development/formats/queue.md
           - development/formats/snapshot.md
           - development/formats/snapshot-copy.md
+          - development/formats/health.md
           - development/formats/version.md
           - development/formats/versions-topic.md
