@@ -168,8 +168,9 @@ build-tests: packages-test
 
 # Builds the release from which the part `upgrade` starts, once and without optimisation. Only its binary is kept.
 COMMIT_OF_0.6.0 := d3f04dfe
+COMMIT_OF_0.7.0 := bc0140c3
 RELEASED_TREE := .build/released/tree
-released: .build/released/rfmd-0.6.0
+released: .build/released/rfmd-0.6.0 .build/released/rfmd-0.7.0
 
 .build/released/rfmd-%: | packages
 	@git cat-file -e '$(COMMIT_OF_$*)^{commit}' 2>/dev/null || { \

@@ -1,5 +1,5 @@
-"""Upgrades three instances from 0.6.0 as docs/operate/kafka.md says, while orders arrive and the manual's subscriber
-reads the events."""
+"""Upgrades three instances from 0.6.0 and from 0.7.0 as docs/operate/kafka.md says, while orders arrive and the
+manual's subscriber reads the events."""
 
 import collections
 import contextlib
@@ -20,7 +20,7 @@ from kafka_broker import running_broker
 from ledger import LADDER, RUNGS, Ledger
 from processes import ROOT, TIMEOUT, Service, request, reserve_port, wait_for
 
-OLD_BINARY, NEW_BINARY = ROOT / ".build/released/rfmd-0.6.0", pathlib.Path(os.environ["RFMD_BINARY"])
+NEW_BINARY = pathlib.Path(os.environ["RFMD_BINARY"])
 # The second ladder makes the rules need a fit, as those of every preset do.
 SPENDERS = {
     "name": "spenders",
@@ -28,17 +28,23 @@ SPENDERS = {
 }
 
 
-class Instance(Service):
-    """0.6.0 has no copies in Kafka, so the instances share their snapshot folder."""
+def released(release):
+    return ROOT / f".build/released/rfmd-{release}"
 
-    def __init__(self, name, folder, broker):
-        self.port, self.binary = reserve_port(), folder / name
-        self.binary.symlink_to(OLD_BINARY)
-        (folder / f"{name}.yaml").write_text(json.dumps({
+
+class Instance(Service):
+    def __init__(self, name, folder, broker, release):
+        self.port, self.binary, self.file = reserve_port(), folder / name, folder / f"{name}.yaml"
+        self.binary.symlink_to(released(release))
+        # 0.6.0 has no copies in Kafka, so its instances share their snapshot folder.
+        snapshots = {"folder": str(folder / "snapshots")}
+        if release != "0.6.0":
+            snapshots = {"folder": str(folder / f"{name}-snapshots"), "in_kafka": True}
+        self.file.write_text(json.dumps({
             "instance": name, "kafka": {"bootstrap": broker, "properties": {"session.timeout.ms": 6_000}},
             "inputs": [{"topic": "shop.orders", "format": "native"}], "money": {"currency": "EUR"}, "identity": {},
             "erasure": {"within": "30d"}, "ladders": [*LADDER, SPENDERS], "warnings": [],
-            "snapshots": {"folder": str(folder / "snapshots"), "every": "2s"},
+            "snapshots": snapshots | {"every": "2s"},
             "cockpit": {"socket": str(folder / "socket")}, "http": {"listen": f"127.0.0.1:{self.port}"},
         }))
         super().__init__(name, f"{self.binary} run --config {name}.yaml", folder, os.environ)
@@ -109,6 +115,21 @@ def in_order(instances, subscriber):
         upgrade_one(instance, instances, subscriber)
 
 
+def in_order_and_then_with_one_health(instances, subscriber):
+    in_order(instances, subscriber)
+    for instance in instances:
+        instance.file.write_text(json.dumps(json.loads(instance.file.read_text()) | {"services": ["daemon"]}))
+        upgrade_one(instance, instances, subscriber)
+
+    def members():
+        command = [NEW_BINARY, "status", "--json", "--check", "--config", instances[0].file]
+        status = subprocess.run(command, capture_output=True)
+        found = json.loads(status.stdout)["instances"] if status.returncode == 0 else []
+        return [(each["state"], each["rules"], len(each["shards"])) for each in found]
+
+    wait_for("a healthy group", lambda: members() == [("ready", 1, 4)] * 3)
+
+
 def first_dies_halfway(instances, subscriber):
     upgrade_one(instances[0], instances, subscriber)
     instances[0].crash()
@@ -132,15 +153,15 @@ def check_events(folder, ledger, subscriber):
     assert dict(saved(folder, "SELECT * FROM tiers")) == tiers
 
 
-def run(upgrade, folder, stack):
+def run(release, upgrade, folder, stack):
     def keep(service):
         stack.callback(service.close)
         return service
 
     broker = f"127.0.0.1:{stack.enter_context(running_broker(folder / 'kafka.log'))}"
     options = ["--brokers", broker, "--topic", "shop.orders", "--create-topic"]
-    subprocess.run([OLD_BINARY, "init", "-", *options], check=True, capture_output=True)
-    instances, ledger = [keep(Instance(f"rfmd-{number}", folder, broker)) for number in (1, 2, 3)], Ledger()
+    subprocess.run([released(release), "init", "-", *options], check=True, capture_output=True)
+    instances, ledger = [keep(Instance(f"rfmd-{number}", folder, broker, release)) for number in (1, 2, 3)], Ledger()
     await_shards(instances, [4, 4, 4])
     subscriber = keep(start_subscriber(folder, broker))
     with trading(broker, ledger):
@@ -152,10 +173,11 @@ def run(upgrade, folder, stack):
 
 
 def main():
-    for upgrade in in_order, first_dies_halfway:
+    upgrades = [("0.7.0", in_order_and_then_with_one_health), ("0.6.0", in_order), ("0.6.0", first_dies_halfway)]
+    for release, upgrade in upgrades:
         with tempfile.TemporaryDirectory(prefix="rfmd-rolling-") as name, contextlib.ExitStack() as stack:
             try:
-                run(upgrade, pathlib.Path(name), stack)
+                run(release, upgrade, pathlib.Path(name), stack)
             except BaseException:
                 for log in sorted(pathlib.Path(name).glob("*.out")):
                     print(f"{upgrade.__name__}, {log.name}:\n{log.read_text()[-3_000:]}")
