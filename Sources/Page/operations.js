@@ -311,7 +311,7 @@ function instanceTable(members) {
     { head: t('instance.service'), cell: m => t(`service.${m.service}`) },
     { head: t('state'), cell: m => h('span', { class: m.state === 'ready' ? 'tag' : 'tag warned' }, t(`instance.${m.state}`)) },
     { head: t('instance.release'), cell: m => m.release },
-    { head: t('instance.rules'), num: true, cell: m => orDash(m.rules, n => num(n)) },
+    { head: t('instance.rules'), cell: m => orDash(m.rules, n => num(n)) },
     { head: t('shards'), cell: m => [...m.shards, ...(m.runs_intake ? [t('instance.intake')] : [])].join(', ') },
   ];
   return card({ title: t('instances') }, scrolling(t('instances'), table(columns, members, { caption: t('instances'), kind: 'plain' })));

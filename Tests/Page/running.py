@@ -51,6 +51,25 @@ def problems(*kinds: str) -> list[Answer]:
     return [{"kind": kind, "text": "the server's own words", "remedy": "its remedy"} for kind in kinds]
 
 
+def group() -> Answer:
+    """Returns what a group adds to the operations, if one machine has an old file and the sender has died."""
+
+    def member(instance: str, service: str, state: str, rules: int, shards: range) -> Answer:
+        return {
+            "instance": instance, "service": service, "release": "0.8.0", "state": state, "reported_at": instant(NOW),
+            "rules": rules, "runs_intake": 0 in shards, "shards": list(shards),
+        }
+
+    return {
+        "problems": problems("service_absent", "rules_differ"),
+        "delivery": None,
+        "instances": [
+            member("rfmd-1", "daemon", "ready", 2, range(3)), member("rfmd-2", "daemon", "ready", 1, range(3, 6)),
+            member("rfmd-1", "cockpit", "ready", 2, range(0)), member("office", "sender", "silent", 2, range(0)),
+        ],
+    }
+
+
 def operations(shop: Shop, state: str) -> Answer:
     """All of it."""
     isIll, isAlone = state == "ill", state == "bare"  # pylint: disable=invalid-name
@@ -95,4 +114,4 @@ def operations(shop: Shop, state: str) -> Answer:
             {"topic": topic, "last_24h": count, "last": instant(NOW - count * 1000) if count else None}
             for topic, count in {"rfm.tier-changes": 118, "rfm.lifecycle-changes": 163, "rfm.churn-warnings": 0}.items()
         ],
-    }
+    } | (group() if state == "group" else {})

@@ -423,13 +423,27 @@ def see_whether_it_runs(place: Place) -> None:
         visit.quiet()
 
 
+def own_group(place: Place) -> None:
+    """Every machine is listed with its shards, and what is missing is named."""
+    with Visit(place, state="group") as visit:
+        visit.open("operations")
+        said = " ".join(visit.text("main").split())
+        rows = ("rfmd-1 Daemon ready 0.8.0 2 0, 1, 2, intake", "office Sender silent")
+        for words in ("not running on any machine", "have different rules", *rows):
+            expect(words in said, f"it does not say '{words}'")
+        visit.picture("operations-group")
+        visit.fits()
+        visit.usable()
+        visit.quiet()
+
+
 def own_trouble(place: Place) -> None:
     """The worst comes first."""
     with Visit(place, state="ill") as visit:
         visit.open("operations")
         expect("not ready" in visit.text("h1"), f"it begins with {visit.text('h1')!r}")
         said = visit.text(".alerts")
-        for words in ("2 of 6 shards", "15 min behind", "usage is at 91%", "140 records", "journalctl -u rfmd"):
+        for words in ("2 of 6 shards", "waiting unread", "usage is at 91%", "140 records", "journalctl -u rfmd"):
             expect(words in said, f"it does not say '{words}'")
         visit.page.locator(".alerts button").first.click()
         visit.page.wait_for_selector(".note:has-text('Copied')")

@@ -3,7 +3,8 @@
 
 It prints the link that opens the page. `&state=` in that link, too, shows what is seldom: slow, empty, recovering,
 stale, partial, error, down; entry and people (no session, by link and by name); young (three days of history), rich
-(a hundred million a month), ill (a daemon in trouble), bare (no ladders, warnings and history), changed (another
+(a hundred million a month), ill (a daemon in trouble), group (several machines),
+bare (no ladders, warnings and history), changed (another
 order), demo, files (an export that ended decades ago), imported (a reconstructed past) and reconstructing.
 """
 
