@@ -77,7 +77,8 @@ class Machine:
 
     def metric(self, name):
         self.services["run"].require_running()
-        return [float(value) for value in re.findall(rf"(?m)^{name}(?:{{.*}})? (\S+)$", request(self.port, "/metrics")[1])]
+        values = re.findall(rf"(?m)^{name}(?:{{.*}})? (\S+)$", request(self.port, "/metrics")[1])
+        return [float(value) for value in values]
 
     @property
     def is_ready(self):
@@ -115,7 +116,8 @@ class Shop:
 
     def await_balance(self):
         share = [SHARDS // len(self.running)]
-        wait_for("equal shares", lambda: all(each.metric("rfmd_shards") == share and each.is_ready for each in self.running))
+        wait_for(
+            "equal shares", lambda: all(each.metric("rfmd_shards") == share and each.is_ready for each in self.running))
 
     def await_rules(self, *numbers):
         """Waits until the shards of each running machine have the rules with this number."""
@@ -176,7 +178,7 @@ class Shop:
         """Waits until a fresh cockpit on the first machine finds that all customers meet the condition."""
         machine = self.machines[0]
         machine.start("cockpit")
-        wait_for(condition, lambda: len(machine.rfmd("query", "--json", condition).stdout.splitlines()) == len(CUSTOMERS))
+        wait_for(condition, lambda: machine.rfmd("query", "--json", condition).stdout.count("\n") == len(CUSTOMERS))
         machine.stop("cockpit")
 
     def alter(self, topic, name, value):
@@ -257,7 +259,8 @@ def every_machine_knows_of_a_dead_service(shop):
     for machine in shop.machines:
         machine.await_health()
     instances = {(each["instance"], each["service"]): each["shards"] for each in laptop.status["instances"]}
-    assert instances == {("rfmd-1", "daemon"): [*range(6)], ("rfmd-2", "daemon"): [*range(6, 12)], ("office", "sender"): []}
+    assert instances == {
+        ("rfmd-1", "daemon"): [*range(6)], ("rfmd-2", "daemon"): [*range(6, 12)], ("office", "sender"): []}
 
     # A problem of one machine shows everywhere, but in the metrics and the readiness of no other.
     (second.folder / "rfmd.yaml").write_text("inputs: [")

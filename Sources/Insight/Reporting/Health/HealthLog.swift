@@ -28,9 +28,9 @@ package struct HealthLog: Sendable {
         // A topic that has not been compacted for a while holds many reports, of which only the last ones are decoded.
         var records: [[UInt8]: CopiedRecord] = [:]
         if range.end > end {
-            try reader.read(partition, from: max(range.first, end), end: range.end, progress: {}) {
-                records[$0.key.map(Array.init) ?? []] = CopiedRecord($0)
-            }
+            try reader.read(
+                partition, from: max(range.first, end), end: range.end, progress: {},
+                body: { records[$0.key.map(Array.init) ?? []] = CopiedRecord($0) })
         }
         end = range.end
         for record in records.values { add(record) }
