@@ -53,13 +53,14 @@ import Worker
         /// What a command sees that reads the topic this many ms after the last report.
         func health(after milliseconds: Int64) throws -> GroupHealth {
             var log = HealthLog(topic: "health", group: "shop")
-            try log.read(Reader(records), now: milliseconds)
+            try log.read(Reader(records))
+            log.addPause(until: milliseconds)
             return GroupHealth(log.reports, at: log.time, required: required, viewer: "laptop")
         }
 
         private func write(_ report: InstanceReport) throws {
             records.append(log.record(of: report, now: 0))
-            try log.read(Reader(records), now: 0)
+            try log.read(Reader(records))
         }
     }
 
@@ -177,6 +178,15 @@ import Worker
             group.problems == [
                 "inputs_differ: the inputs have differed for ten minutes: d1 (orders) on a; d2 (clicks, orders) on b"
             ])
+    }
+
+    @Test func aNewTopicDoesNotShowAtOnceThatThereIsNobodyElse() throws {
+        try group.log.read(Reader([]))
+        try group.start("a")
+        try group.run(seconds: 599)
+        #expect(!group.log.knowsAllMembers)
+        try group.run(seconds: 1)
+        #expect(group.log.knowsAllMembers)
     }
 
     @Test func aCommandNoticesThatTheWholeGroupHasDied() throws {

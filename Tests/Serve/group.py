@@ -32,6 +32,10 @@ def rules(threshold, **attributes):
     return {"preset": "none", "ladders": [{"name": "tier", "rungs": rungs}], "attributes": attributes}
 
 
+def webhook():
+    return {"name": "crm", "kind": "webhook", "url": Destination().url, "secrets": [SECRET], "events": ["tier"]}
+
+
 # Every customer has spent 70, so the change moves all of them. It also begins to collect another attribute.
 OLD_RULES, NEW_RULES = rules(100, region="text"), rules(50, region="text", points="number")
 
@@ -209,14 +213,16 @@ def a_slow_rollout_and_its_rollback(shop):
     shop.send(producer, type="profile", attributes={"points": 5})
     for machine in first, second:
         shop.restart(machine)
-    # The forgotten machine even serves every shard alone.
+    shop.await_everybody("customer.points == 5")
+    # The forgotten machine even serves every shard alone, but leaves new records to a mapping that knows the attribute.
     for machine in first, second:
         machine.stop()
     shop.await_rules(2)
+    shop.send(producer, type="profile", attributes={"points": 6})
     for machine in first, second:
         machine.start()
     shop.await_rules(2, 2, 2)
-    shop.await_everybody('customer.points == 5 && customer.region == "north"')
+    shop.await_everybody('customer.points == 6 && customer.region == "north"')
     shop.await_tiers("plain", "gold")
     differ = "the rules have differed for ten minutes: rules 1 on rfmd-3; rules 2 on rfmd-1, rfmd-2"
     shop.skip_until("the problem", 600, lambda: all(differ in each.rfmd("status").stdout for each in shop.machines))
@@ -248,8 +254,7 @@ def a_single_instance_follows_its_file(shop):
 
 
 def every_machine_knows_of_a_dead_service(shop):
-    shop.settings["destinations"] = [
-        {"name": "crm", "kind": "webhook", "url": Destination().url, "secrets": [SECRET], "events": ["tier"]}]
+    shop.settings["destinations"] = [webhook()]
     first, second, office, laptop = map(shop.add, ["rfmd-1", "rfmd-2", "office", "laptop"])
     for machine in first, second:
         machine.start()
@@ -283,6 +288,22 @@ def every_machine_knows_of_a_dead_service(shop):
     office.start("deliver")
     shop.add("rfmd-4").start()
     first.await_health()
+
+
+def a_reload_reaches_every_service_of_one_process(shop):
+    shop.settings["services"] = ["cockpit"]
+    shop.settings["destinations"] = [webhook()]
+    machine = shop.add("rfmd-1")
+    machine.services["run"] = machine.start("serve")
+    shop.await_rules(1)
+    machine.await_health()
+    machine.reload(NEW_RULES)
+    wanted = [("daemon", "ready", 2), ("cockpit", "ready", 2), ("sender", "ready", 2)]
+    wait_for("the reports", lambda: [
+        (each["service"], each["state"], each["rules"]) for each in machine.status["instances"]] == wanted)
+    (machine.folder / "rfmd.yaml").write_text("inputs: [")
+    wait_for("the daemon's own problem", lambda: any(
+        each["kind"] == "configuration_invalid" for each in json.loads(request(machine.port, "/health")[1])["problems"]))
 
 
 def trouble_at_the_brokers_shows_without_the_key(shop):
@@ -321,7 +342,7 @@ def trouble_at_the_brokers_shows_without_the_key(shop):
 
 SCENARIOS = [
     a_slow_rollout_and_its_rollback, a_single_instance_follows_its_file, every_machine_knows_of_a_dead_service,
-    trouble_at_the_brokers_shows_without_the_key,
+    a_reload_reaches_every_service_of_one_process, trouble_at_the_brokers_shows_without_the_key,
 ]
 
 

@@ -61,7 +61,10 @@ package struct CockpitProcess {
         var watcher = answersReloads ? nil : ConfigurationWatcher(configuration)
         if answersReloads {
             host.onReload = { request in
-                if case .success(let accepted)? = request.offer?.file { service.apply(accepted) }
+                if case .success(let accepted)? = request.offer?.file {
+                    service.apply(accepted)
+                    group?.apply(accepted)
+                }
                 request.respond(ReloadResponse.applied)
             }
         }

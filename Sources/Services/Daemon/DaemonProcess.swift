@@ -65,7 +65,7 @@ package final class DaemonProcess {
 
     package func run() -> Int32 {
         let code = startAndSupervise()
-        host.board.link?.stop(exitCode: code)
+        host.board[linkOf: .daemon]?.stop(exitCode: code)
         return code
     }
 
@@ -191,7 +191,7 @@ package final class DaemonProcess {
         guard let listen = configuration.settings.listen, let address = ListenAddress(listen.value) else { return nil }
         do throws(HTTPFailure) {
             let server = try HTTPServer(at: address) { [board = host.board] in
-                board.link?.respond($0) ?? health.respond($0)
+                board[linkOf: .daemon]?.respond($0) ?? health.respond($0)
             }
             logger.notice(
                 .httpListening, "serving metrics and health checks over HTTP", [("at", "\(server.address)/metrics")])

@@ -187,6 +187,11 @@ final class Reload {
 
     private func numberRules(_ next: Configuration) {
         closeAttempt()
+        if target?.service.numbering?.isStarting == true,
+            next.settings.group?.ruleSet != running.settings.group?.ruleSet
+        {
+            return reject(["the daemon is still starting: reload again once it is ready"])
+        }
         guard let claim = target?.service.numbering?.claimAtReload(of: next) else { return apply(next) }
         attempt = Attempt(next: next, step: .numberingRules(claim))
     }

@@ -20,6 +20,9 @@ final class RuleNumbering: Sendable {
     private let current: Mutex<(file: Configuration, claim: RuleSetClaim?)>
     private let loggedOutcome = Mutex<RuleSetClaim.Outcome?>(nil)
 
+    /// How long the intake waits for an instance with newer rules that has stopped, in ms. A restart takes less.
+    private static let restartMilliseconds: Int64 = 120_000
+
     init(_ configuration: Configuration, _ link: GroupLink, _ catalog: FitCatalog, _ client: any Brokers) {
         (self.link, self.catalog, self.client) = (link, catalog, client)
         current = Mutex((configuration, nil))
@@ -39,6 +42,9 @@ final class RuleNumbering: Sendable {
         return claim
     }
 
+    /// True until the group has answered the claim of the start. A reload's claim must not overtake that one.
+    var isStarting: Bool { current.withLock(\.claim).map { $0.firstOutcome == nil } == true }
+
     /// Starts the claim for a reload, or returns nil if that leaves the rules as they are. Call `finishReload` afterwards.
     func claimAtReload(of next: Configuration) -> RuleSetClaim? {
         next.settings.group?.ruleSet == current.withLock(\.file.settings.group?.ruleSet)
@@ -54,6 +60,10 @@ final class RuleNumbering: Sendable {
             current.file = file
         }
         link.apply(file)
+        // A rejected reload may have numbered rules that nobody has now. Such a claim takes the group back from those.
+        guard let numbers, numbers.own < numbers.newest, !isStarting else { return }
+        stop()
+        _ = claimAtStart()
     }
 
     func stop() { current.withLock(\.claim)?.requestStop() }
@@ -66,7 +76,7 @@ final class RuleNumbering: Sendable {
             reader: { [client] () throws(TransportFailure) in try client.reader("numbers") },
             write: { [client] record throws(TransportFailure) in try client.write([record], to: topic) },
             announce: { [link] () throws(TransportFailure) in
-                try link.exchange().daemons.allSatisfy { $0.file.rules == set.description }
+                try link.exchange().daemons.allSatisfy { $0.file.rules == set.description } && link.knowsAllMembers
             },
             objection: { [client] () throws(TransportFailure) in try CommittedRules(comparedTo: file, client).conflict
             },
@@ -76,12 +86,13 @@ final class RuleNumbering: Sendable {
         return claim
     }
 
-    /// Whether a running instance has newer rules for the same topics. Its mappings may read attributes that this
-    /// instance's would drop, and nobody reads a record twice.
+    /// Whether another instance may have newer rules for all of this one's topics. Its mappings may read attributes that
+    /// this instance's would drop, and nobody reads a record twice.
     var shouldLeaveIntake: Bool {
-        guard let health = link.health, let own = InstanceReport.File(current.withLock(\.file)) else { return false }
-        return health.runningDaemons.contains { other in
-            other.instance != health.viewer && other.file.rules != own.rules && other.file.topics == own.topics
+        guard let health = link.health, let own = InstanceReport.File(current.withLock(\.file)) else { return true }
+        return health.daemons(heardWithin: Self.restartMilliseconds).contains { other in
+            other.instance != health.viewer && other.file.rules != own.rules
+                && own.topics.allSatisfy(other.file.topics.contains)
                 && other.status.daemon.rulesNumber ?? 0 > numbers?.own ?? 0
         }
     }

@@ -58,7 +58,7 @@ package final class ReceiverProcess {
             }
         }
         var code = ExitCode.configuration
-        defer { host.board.link?.stop(exitCode: code) }
+        defer { host.board[linkOf: .receiver]?.stop(exitCode: code) }
         do {
             try apply(startedWith)
             code = ExitCode.failure
@@ -83,7 +83,7 @@ package final class ReceiverProcess {
         (routes, waiting) = try configuration.receiveRoutes(mayWait: waitsForSecrets)
         let pulled = configuration.topicsCoveredByPulls
         status.watch.use(routes.filter { !pulled.contains($0.topic) }, hasPull: !pulled.isEmpty)
-        host.board.link?.apply(configuration)
+        host.board[linkOf: .receiver]?.apply(configuration)
     }
 
     private func serve(_ configuration: Configuration) throws {
@@ -93,7 +93,7 @@ package final class ReceiverProcess {
         let spoolLock = try settings.spool.map(claimSpool)
         status.state.withLock { [spool] in $0.spool = spool }
         let monitor = try listen(settings.monitor) { [status, board = host.board] in
-            try HTTPServer(at: $0) { board.link?.respond($0) ?? status.respond($0) }
+            try HTTPServer(at: $0) { board[linkOf: .receiver]?.respond($0) ?? status.respond($0) }
         }
         let server = try listen(settings.listen) {
             try PolledHTTPServer(at: $0.published, maxBufferedBytes: maxBufferedBytes, onLimit: record, handler: handle)

@@ -46,7 +46,7 @@ package final class SenderProcess {
         let server: HTTPServer
         do throws(HTTPFailure) {
             server = try HTTPServer(at: address) { [board = host.board] in
-                board.link?.respond($0) ?? service.endpoints.respond($0)
+                board[linkOf: .sender]?.respond($0) ?? service.endpoints.respond($0)
             }
         } catch {
             service.stop()
@@ -94,7 +94,7 @@ package final class SenderProcess {
         request.carryOut(logger) {
             let next = try request.configuration(after: running)
             try service?.reload(next, waitsForSecrets: waitsForSecrets)
-            host.board.link?.apply(next)
+            host.board[linkOf: .sender]?.apply(next)
             return service?.orphans.map(\.text) ?? []
         }
     }

@@ -1,8 +1,8 @@
+// One of the four services on a thread of `rfmd serve`. It plays the part that systemd plays for a separate process: it
+// passes on stops and reloads, receives the notifications, and decides when a service that has failed starts again.
 import Config
 import Daemon
 import Hosting
-// One of the four services on a thread of `rfmd serve`. It plays the part that systemd plays for a separate process: it
-// passes on stops and reloads, receives the notifications, and decides when a service that has failed starts again.
 import Model
 import Processes
 import Reporting

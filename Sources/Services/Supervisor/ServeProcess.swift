@@ -1,3 +1,5 @@
+// `rfmd serve` runs the daemon, the cockpit, the sender and the receiver in one process, and their nightly jobs. The main
+// thread only supervises: it owns the signals, reports to the service manager, and restarts a service that has failed.
 import Cockpit
 import CockpitService
 import Config
@@ -5,8 +7,6 @@ import Daemon
 import HTTPServer
 import Hosting
 import LocalLog
-// `rfmd serve` runs the daemon, the cockpit, the sender and the receiver in one process, and their nightly jobs. The main
-// thread only supervises: it owns the signals, reports to the service manager, and restarts a service that has failed.
 import Model
 import Processes
 import Receiver

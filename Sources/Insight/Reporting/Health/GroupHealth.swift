@@ -11,7 +11,7 @@ package struct GroupHealth: Equatable, Sendable {
     /// An instance is forgotten once the daemons have run for this long without it, in ms.
     private static let memoryMilliseconds = CivilTime.millisecondsPerDay
     /// How long a change of the rules or the inputs may take to reach every machine, in ms.
-    private static let rolloutMilliseconds: Int64 = 600_000
+    static let rolloutMilliseconds: Int64 = 600_000
 
     /// The instance whose view this is.
     package let viewer: String
@@ -51,6 +51,11 @@ package struct GroupHealth: Equatable, Sendable {
     package var running: [InstanceReport] { members.filter { $0.isRunning(at: time) } }
     package var daemons: [InstanceReport] { members.filter { $0.service == .daemon } }
     package var runningDaemons: [InstanceReport] { running.filter { $0.service == .daemon } }
+
+    /// Returns the daemons whose last report is less than this many ms old, even if it says that they have stopped.
+    package func daemons(heardWithin milliseconds: Int64) -> [InstanceReport] {
+        daemons.filter { time.ofAnyService - $0.time.ofAnyService < milliseconds }
+    }
 
     /// Returns `ready`, `not_ready`, `stopped`, `failed` or `silent`.
     package func condition(of member: InstanceReport) -> String {

@@ -9,7 +9,8 @@ package struct HealthLog: Sendable {
     private let group: String
     private var latest: [String: InstanceReport] = [:]
     private var end: Int64 = 0
-    private var hasRead = false
+    /// Whether this reader has seen the topic without any daemon's report.
+    private var hasBeenEmpty = false
     package var time = RunningTime()
 
     package init(topic: String, group: String) {
@@ -20,11 +21,14 @@ package struct HealthLog: Sendable {
 
     private func key(of report: InstanceReport) -> String { "\(report.service):\(report.instance):\(group)" }
 
-    /// Reads the new records. `now` is the wall time in ms.
-    package mutating func read(_ reader: any LogReader, now: Int64) throws(TransportFailure) {
+    /// The first reader of a new topic gives the other instances the time of a rollout to report.
+    package var knowsAllMembers: Bool { !hasBeenEmpty || time.ofDaemons >= GroupHealth.rolloutMilliseconds }
+
+    /// Reads the new records.
+    package mutating func read(_ reader: any LogReader) throws(TransportFailure) {
         let range = try reader.range(of: partition)
         // The topic has been replaced.
-        if range.end < end { (latest, end) = ([:], 0) }
+        if range.end < end { (latest, end, time) = ([:], 0, RunningTime()) }
         // A topic that has not been compacted for a while holds many reports, of which only the last ones are decoded.
         var records: [[UInt8]: CopiedRecord] = [:]
         if range.end > end {
@@ -34,8 +38,12 @@ package struct HealthLog: Sendable {
         }
         end = range.end
         for record in records.values { add(record) }
-        if exchange(&hasRead, with: true) { return }
-        // If the whole group has died, nobody has advanced the time. Its services must not seem to be running still.
+        hasBeenEmpty = hasBeenEmpty || !latest.values.contains { $0.service == .daemon }
+    }
+
+    /// Adds the time since the newest report, for a reader that does not stay to see whether more follow. If the whole
+    /// group has died, nobody else has advanced the time. `now` is the wall time in ms.
+    package mutating func addPause(until now: Int64) {
         let pause = now - (reports.map(\.writtenAt).max() ?? now)
         time.ofAnyService += min(max(pause, 0), GroupHealth.silenceMilliseconds)
     }

@@ -19,10 +19,15 @@ extension AssignmentRecovery {
     ///
     /// As long as the offsets are stable, recovery proceeds even if the brokers cannot say whether a transaction is
     /// open. If one then blocks the journal, that read times out, and the next session checks again.
-    func stableOffsets(using optional: OptionalOutputs) throws(WorkerFailure) -> [TopicPartition: Int64] {
+    func stableOffsets(using optional: OptionalOutputs, _ furtherLadders: [LadderSource] = []) throws(WorkerFailure)
+        -> [TopicPartition: Int64]
+    {
         if inputs.isEmpty { return [:] }
         let (topics, reader) = (session.options.topics, session.reader)
-        let ladders = session.configuredVersion.version.ladders
+        var ladders = session.configuredVersion.version.ladders
+        for ladder in furtherLadders where !ladders.contains(where: { $0.name == ladder.name }) {
+            ladders.append(ladder)
+        }
         let outputs = topics.partitions(shards: shards, ladders: ladders, using: optional)
         var hanging = HangingTransactions(
             session.committer, reader, session.ports.clock, stateTopics: [topics.journal, topics.versions],

@@ -75,8 +75,10 @@ struct AssignmentRecovery {
         let edited = session.configuredVersion.version.optionalOutputs
         var used = journals.reduce(edited) { $0.union($1.optionalOutputs(in: session.versions.stored)) }
         if !used.contains(.profiles) && hasOpenTransactionInPurgedProfiles { used.insert(.profiles) }
-        if used != configured || session.versions.editing != nil && published.edits.head > 0 {
-            _ = try stableOffsets(using: used)
+        // A shard with newer rules than this instance's file may also have further ladders.
+        let newer = journals.compactMap(\.last?.record.version).filter { session.targets.lead(of: $0) != nil }
+        if used != configured || session.versions.editing != nil && published.edits.head > 0 || !newer.isEmpty {
+            _ = try stableOffsets(using: used, newer.flatMap { session.versions[$0]?.version.ladders ?? [] })
         }
         var recovered: [RecoveredShard] = []
         for (index, journal) in zip(shards, journals) {

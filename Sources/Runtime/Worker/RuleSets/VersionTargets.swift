@@ -35,7 +35,7 @@ final class VersionTargets {
 
     /// Throws if the shard has newer rules that use other topics than this instance's file names.
     func checkTopics(of shard: Shard) throws(WorkerFailure) {
-        if let reason = target(for: shard)?.refusal { throw .refused("shard \(shard.index) \(reason)") }
+        if let reason = target(for: shard)?.refusal { throw .misconfigured("shard \(shard.index) \(reason)") }
     }
 
     /// Returns the number of a version, or nil if the group does not number its rules.

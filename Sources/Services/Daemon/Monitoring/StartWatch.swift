@@ -61,7 +61,7 @@ final class StartWatch: Sendable {
             guard next.settings.hasRemoteTopics || hasNewRules else { return nil }
             let client = next.brokers(instance: "\(next.instance)-start-check") { _, _, _ in }
             do throws(TransportFailure) {
-                if let problem = try topicProblem(of: next, client) { return problem }
+                if let problem = try topicProblem(of: next, client, hasNewRules: hasNewRules) { return problem }
                 guard hasNewRules else { return nil }
                 if let reason = try CommittedRules(comparedTo: next, client).problem { return Self.fileProblem(reason) }
                 acceptedRules = next.version.digest
@@ -74,8 +74,8 @@ final class StartWatch: Sendable {
             }
         }
 
-        private mutating func topicProblem(of next: Configuration, _ client: any Brokers) throws(TransportFailure)
-            -> HealthProblem?
+        private mutating func topicProblem(of next: Configuration, _ client: any Brokers, hasNewRules: Bool)
+            throws(TransportFailure) -> HealthProblem?
         {
             let admin =
                 if let connection, next.hasBrokers(of: connection.file) { connection.admin } else { try client.admin() }
@@ -84,6 +84,8 @@ final class StartWatch: Sendable {
             var preparation = TopicPreparation.dryRun(next, admin, client)
             // This check opens new clients each time, and a running daemon notices a lost topic by itself.
             preparation.lostTopicCheck = nil
+            // This one reads the whole state, and the running rules have passed it.
+            if !hasNewRules { preparation.checkIdentity = { _ in nil } }
             switch preparation.prepare() {
             case .success: return nil
             case .failure(.refused(let reason, _)): return Self.topicProblem(reason)

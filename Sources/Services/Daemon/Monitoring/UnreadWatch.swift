@@ -35,9 +35,7 @@ final class UnreadWatch: Sendable {
 
     func start(_ configuration: Configuration, _ client: any Brokers, _ workers: [Worker]) {
         let (ofShards, ofIntake) = (configuration.version.mappings.map(\.topic), configuration.sources.map(\.topic))
-        let (countPartitions, pullsHistory) = (
-            client.partitionCounter(of: ofShards + ofIntake), !configuration.settings.pulls.isEmpty
-        )
+        let countPartitions = client.partitionCounter(of: ofShards + ofIntake)
         thread.start("unread-watch") { [self] in
             var inputs = UnreadInputs()
             var readers: (shards: any TopicReader, intake: any TopicReader)?
@@ -59,9 +57,9 @@ final class UnreadWatch: Sendable {
                     let findings = try inputs.check(
                         sources + direct, committed: committed, stateBeganAt: shards.map(\.createdAt).min() ?? .max,
                         at: TrustedClock.monotonic(), readers.shards)
-                    // The other inputs of a new shop wait on purpose, and for a limited time, while its history is pulled.
-                    let awaitsPull = pullsHistory && shards.contains(where: \.awaitsFirstFit)
-                    latest.withLock { $0 = awaitsPull ? [] : findings }
+                    // A new shop's live records wait on purpose, and for a limited time, until it has its first fit.
+                    let awaitsFit = shards.contains(where: \.awaitsFirstFit)
+                    latest.withLock { $0 = findings.filter { !awaitsFit || $0.openTransaction != nil } }
                 } catch {
                     // The workers use the same brokers, and log their failures. The last findings stand.
                     readers = nil

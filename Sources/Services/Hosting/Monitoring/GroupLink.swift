@@ -57,7 +57,7 @@ package final class GroupLink: Sendable {
         reader = ReconnectingReader { () throws(TransportFailure) in try client.reader() }
         connection = Mutex(Connection(log: HealthLog(topic: configuration.outputs.health, group: client.group)))
         own = Mutex((file, configuration.settings.requiredServices, .running))
-        host.board.link = self
+        host.board[linkOf: service] = self
         thread.start("group-link") { [self] in
             thread.repeatUntilStopped(pause: Self.readMilliseconds) { _ = try? exchange() }
         }
@@ -71,6 +71,9 @@ package final class GroupLink: Sendable {
             return GroupHealth(failure: text, viewer: instance)
         }
     }
+
+    /// False while the topic is too new to have heard of every instance, as after a move to another cluster.
+    package var knowsAllMembers: Bool { connection.withLock(\.log.knowsAllMembers) }
 
     /// Responds to /health with the service's status and the group. Returns nil for any other request.
     package func respond(_ request: HTTPRequest) -> HTTPResponse? {
@@ -117,7 +120,7 @@ package final class GroupLink: Sendable {
         // The time of the exchange itself does not count, because it may be spent waiting for brokers that are away.
         connection.log.time.advance(by: beganAt - (connection.exchangedAt ?? beganAt), as: service)
         try reader.use { reader throws(TransportFailure) in
-            try connection.log.read(reader, now: TrustedClock.systemClocks().real)
+            try connection.log.read(reader)
         }
         let (file, required, state) = own.withLock { $0 }
         var report = InstanceReport(service, instance: instance, release: programVersion, file: file)
@@ -157,7 +160,8 @@ extension GroupHealth {
     package init(reading configuration: Configuration) throws(TransportFailure) {
         let client = configuration.brokers(instance: "status") { _, _, _ in }
         var log = HealthLog(topic: configuration.outputs.health, group: client.group)
-        try log.read(client.reader(), now: TrustedClock.systemClocks().real)
+        try log.read(client.reader())
+        log.addPause(until: TrustedClock.systemClocks().real)
         self.init(
             log.reports, at: log.time, required: configuration.settings.requiredServices, viewer: configuration.instance
         )

@@ -20,7 +20,7 @@ package final class StatusBoard: Sendable {
     /// another machine.
     private let haveResponded = Mutex<Set<ServiceName>>([])
     private let shownState = Mutex<Int64?>(nil)
-    private let groupLink = Mutex<GroupLink?>(nil)
+    private let links = Mutex<[ServiceName: GroupLink]>([:])
 
     package init(hasAllServices: Bool) { self.hasAllServices = hasAllServices }
 
@@ -30,10 +30,10 @@ package final class StatusBoard: Sendable {
         set { shownState.withLock { $0 = newValue } }
     }
 
-    /// The link of this process's service, or nil without the key `services`.
-    package var link: GroupLink? {
-        get { groupLink.withLock { $0 } }
-        set { groupLink.withLock { $0 = newValue } }
+    /// The link of a service in this process, or nil without the key `services`.
+    package subscript(linkOf service: ServiceName) -> GroupLink? {
+        get { links.withLock { $0[service] } }
+        set { links.withLock { $0[service] = newValue } }
     }
 
     /// Any thread may call the closures. Only the sender has `destinations`, which is the body of its /status.
@@ -45,7 +45,10 @@ package final class StatusBoard: Sendable {
     }
 
     /// Call this when a service has ended, because its closures keep its files and its memory.
-    package func withdraw(_ service: ServiceName) { _ = posted.withLock { $0.removeValue(forKey: service) } }
+    package func withdraw(_ service: ServiceName) {
+        _ = posted.withLock { $0.removeValue(forKey: service) }
+        self[linkOf: service] = nil
+    }
 
     /// `group` is for a command that has read the group's health itself.
     package func health(_ settings: Settings, group: GroupHealth? = nil) -> ShopHealth {
@@ -57,9 +60,10 @@ package final class StatusBoard: Sendable {
         if !settings.receive.routes.isEmpty { results[.receiver] = ask(.receiver, at: settings.receive.monitor) }
         if !settings.destinations.isEmpty { results[.sender] = ask(.sender, at: settings.deliver.listen) }
         let statuses = results.compactMapValues { try? $0.get() }
-        let group = group ?? link?.health ?? ServiceName.allCases.lazy.compactMap { statuses[$0]?.group }.first
+        let group =
+            group ?? ServiceName.allCases.compactMap { self[linkOf: $0]?.health ?? statuses[$0]?.group }.first
         var silent: [HealthProblem] = []
-        for case (let service, .failure(let failure)) in results where settings.group == nil {
+        for case (let service, .failure(let failure)) in results where group == nil || group?.failure != nil {
             guard haveResponded.withLock({ $0.contains(service) }) else { continue }
             let text = "the \(service) no longer responds: \(failure.text)"
             let problem = HealthProblem(.serviceSilent, text, remedy: "see why in its log, and start it again")
