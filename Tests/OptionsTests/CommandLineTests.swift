@@ -242,7 +242,7 @@ private func usageError(_ arguments: String...) -> String {
                 "deliver", "intake", "ledger", "end-to-end", "latency", "asked", "visitors", "backup", "failover",
                 "edit", "orders",
             ])
-        #expect(try bashCompletions("dlq", "") == ["list", "show", "replay"])
+        #expect(try bashCompletions("dlq", "") == ["list", "show", "replay", "dismiss"])
         #expect(try bashCompletions("run", "") == [])
         #expect(try bashCompletions("run", "--") == ["--config", "--rebuild", "--help"])
         #expect(try bashCompletions("demo", "--duration", "") == [])

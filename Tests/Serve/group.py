@@ -302,8 +302,8 @@ def a_reload_reaches_every_service_of_one_process(shop):
     wait_for("the reports", lambda: [
         (each["service"], each["state"], each["rules"]) for each in machine.status["instances"]] == wanted)
     (machine.folder / "rfmd.yaml").write_text("inputs: [")
-    wait_for("the daemon's own problem", lambda: any(
-        each["kind"] == "configuration_invalid" for each in json.loads(request(machine.port, "/health")[1])["problems"]))
+    wait_for("the daemon's own problem", lambda: "configuration_invalid" in [
+        each["kind"] for each in json.loads(request(machine.port, "/health")[1]).get("problems", [])])
 
 
 def trouble_at_the_brokers_shows_without_the_key(shop):

@@ -35,7 +35,7 @@ import Testing
         let errorText = try errorText(text)
         #expect(
             errorText == """
-                f:3:1: error: wokers: there is no such key (did you mean 'workers'?); valid keys: actions, activity, attributes, backup, campaigns, cockpit, contact, data, deliver, destinations, dimensions, emit_from, erasure, fit, heartbeat, http, identity, inputs, instance, kafka, ladders, limits, log, money, outputs, partitions, playbooks, preset, pull, receive, schema_registry, scores, snapshots, tags, time, visitors, warnings, workers
+                f:3:1: error: wokers: there is no such key (did you mean 'workers'?); valid keys: actions, activity, attributes, backup, campaigns, cockpit, contact, data, deliver, destinations, dimensions, emit_from, erasure, fit, heartbeat, http, identity, inputs, instance, kafka, ladders, limits, log, money, outputs, partitions, playbooks, preset, pull, receive, schema_registry, scores, services, snapshots, tags, time, visitors, warnings, workers
                     wokers: 1
                     ^
                 f:5:33: error: warnings[0].when: expected a feature, a number, a string or '(', found the end of the rule

@@ -10,7 +10,7 @@ import Testing
         "it only waits, or measures a duration": """
         CommittedShards+Brokers DeliverCommand DeliveryService FeedPorts+Brokers FeedPorts+Brokers FirstPull FirstPull
         FitWatcher+Brokers IdentityCheck ImportArrival InitialLoad SenderSocket TrialFeed UpgradeCheck
-        UpgradeCheck+Brokers BackupSaving
+        UpgradeCheck+Brokers BackupSaving GroupLink RuleNumbering
         """,
         "it only shows, logs or checks something, and stores nothing": """
         AggregateScan Alerts BacklogCheck BacktestCommand BackupWatch BackupWatch CampaignOptions CampaignsCommand
@@ -19,7 +19,7 @@ import Testing
         FormatTrial FormatTrial SampleTable HistoryQueries HistoryQueries ImportedFiles IntakeTopic ListDelivery Logger NightlyJobs
         PlaybookOutlook ProcessMetrics QueueFolder ReceiverProcess ReceiverStatus ReceiverStatus Reconstructor
         RecordReport RestoreSource ResumeCommand ServeCommand ShardCopies ShopMonitor SourcesFeed
-        SourcesReport+Monitoring UndoJob VersionsWatch
+        SourcesReport+Monitoring UndoJob VersionsWatch GroupLink GroupLink
         """,
         "it works without a shop, or is the default for one that passes its guarded clock": """
         Cockpit DemoReceiver DemoShop ErasureWatch ExploredFiles ExploredFiles MergedRecords ReceiverStatus

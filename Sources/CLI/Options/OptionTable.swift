@@ -54,7 +54,8 @@ package enum OptionTable {
         CommandSpec(
             "status", "show the running daemon's customers, lag, records, snapshots and problems", group: .operations,
             details: """
-                Connects to the address in the configuration's 'http.listen'. Exits with 1 if no daemon responds there.
+                Connects to the address in the configuration's 'http.listen'. Exits with 1 if no daemon responds there, \
+                unless the configuration has 'services', and the group's daemons run on other machines.
                 """,
             options: [
                 config, Option("json", help: "print all metrics as one JSON object"),

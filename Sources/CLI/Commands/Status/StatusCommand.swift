@@ -32,7 +32,9 @@ struct StatusCommand {
             if try show(configuration, invocation) { return }
         } catch {
             guard invocation.command == "status", let health = groupHealth(configuration, invocation) else {
-                throw note == nil ? error : CommandExit(code: ExitCode.failure)
+                if note != nil { throw CommandExit(code: ExitCode.failure) }
+                if invocation.command != "status" || configuration.settings.group == nil { throw error }
+                throw TextFailure(text: "\(error.text). Nor can the group's health be read from Kafka")
             }
             let isDaemonMissed =
                 note != nil || health.group?.runningDaemons.isEmpty != false
@@ -59,9 +61,10 @@ struct StatusCommand {
     private static func showGroup(_ health: ShopHealth, _ invocation: Invocation, isDaemonMissed: Bool) {
         let problems = health.problems.map(\.line)
         guard invocation.flags.contains("json") else {
-            let lines =
-                ["no daemon responds on this machine, so this is the rest of its group"]
-                + problems.map { "problem: \($0)" } + [""] + (health.group?.lines ?? [])
+            let head =
+                [isDaemonMissed ? "no daemon responds on this machine" : "the daemons run on other machines"]
+                + (health.isWell && !isDaemonMissed ? ["ready"] : [])
+            let lines = head + problems.map { "problem: \($0)" } + [""] + (health.group?.lines ?? [])
             return printOut(lines.joined(separator: "\n") + "\n")
         }
         let bytes = JSONWriter.encoded { json in

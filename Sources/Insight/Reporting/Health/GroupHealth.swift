@@ -87,10 +87,12 @@ package struct GroupHealth: Equatable, Sendable {
             let text =
                 "no \(service) is running" + (gone.max { $0.offset < $1.offset }.map { ": \($0.departure)" } ?? "")
             let first = "start one, and give its file the key 'services' too"
-            return [HealthProblem(.serviceAbsent, text, remedy: gone.isEmpty ? first : remedy)]
+            let again = gone.allSatisfy { $0.state == .stopped } ? "start it again" : remedy
+            return [HealthProblem(.serviceAbsent, text, remedy: gone.isEmpty ? first : again)]
         }
         return gone.filter { $0.state != .stopped }.map {
-            HealthProblem(.serviceSilent, $0.departure, remedy: "\(remedy), or start another under a new name")
+            let other = $0.state == .failed ? "" : ", or start another under a new name"
+            return HealthProblem(.serviceSilent, $0.departure, remedy: remedy + other)
         }
     }
 

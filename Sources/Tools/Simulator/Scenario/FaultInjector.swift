@@ -217,7 +217,8 @@ final class FaultInjector {
         case .kill, .killAtPoint, .powerLoss, .pause, .restart, .scale, .takeOver, .diskLost, .staleFile:
             injectProcessFault(fault)
         case .diskFull, .diskBroken, .diskUnreadable, .slowDisk, .bitRot, .misnamedFile, .wipe: injectDiskFault(fault)
-        case .retention, .unreadDeleted: applyRetention(includingUnread: fault == .unreadDeleted)
+        case .retention, .unreadDeleted:
+            if world.applyRetention(includingUnread: fault == .unreadDeleted, random) { mayRefuseToStart = true }
         case .journalRecreated, .inputRecreated:
             if random.one(in: 6) { recreatePartition(isInput: fault == .inputRecreated) }
         default: injectClusterFault(fault)
@@ -410,35 +411,6 @@ final class FaultInjector {
                     process.reload(version: world.ruleFiles.file(of: process.instance, current: currentRules))
                 }
             }
-        }
-    }
-
-    /// Deletes consumed records, as retention does, from the workers' inputs and from the topics that the intake (the
-    /// mapping and repartition stage) reads. If `includingUnread` is true, it may also delete a few unread records.
-    private func applyRetention(includingUnread: Bool) {
-        let cluster = world.cluster
-        for partition in cluster.logs.keys.sorted(by: { $0.description < $1.description })
-        where options.topics.contains(partition.topic) {
-            guard let offset = cluster.group.committed[partition], random.one(in: 2) else { continue }
-            let log = cluster.log(partition)
-            let oldStart = log.start
-            log.delete(
-                before: random.int64(min(oldStart, offset)...offset) + (includingUnread ? random.int64(0...3) : 0))
-            if log.start > oldStart {
-                traceFault("\(partition): records before \(log.start) are deleted")
-                mayRefuseToStart = true
-            }
-        }
-        for partition in world.sourcePartitions + world.relayPartitions where random.one(in: 2) {
-            let (log, offset) = (cluster.log(partition), world.committedOffset(ofSource: partition))
-            log.delete(
-                before: random.int64(log.start...max(log.start, offset)) + (includingUnread ? random.int64(0...3) : 0))
-            if log.start <= offset { continue }
-            traceFault(
-                "\(partition): records from \(offset) to \(log.start) are deleted, possibly before the intake read them"
-            )
-            world.recordLoss(partition, offset..<log.start)
-            mayRefuseToStart = true
         }
     }
 
