@@ -39,6 +39,8 @@ package struct PullFailure: Error, Equatable, Sendable {
     package var isKeyRefused = false
     /// The answers with which a person can let the pull continue. If there are any, the failure is a question.
     package var answers: [PullAnswer] = []
+    /// Some of the known orders that have raised the question, with their former times.
+    package var suspects: [String: Int64?] = [:]
 
     package init(_ text: String, remedy: String, retryAfter: Int64? = nil) {
         (self.text, self.remedy, self.retryAfter) = (text, remedy, retryAfter)

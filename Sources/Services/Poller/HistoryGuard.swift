@@ -8,17 +8,17 @@ import SQLite
 
 struct HistoryGuard {
     /// Shops prune their old orders, so an order that is older than this keeps counting when it vanishes.
-    private static let prunedAge = 90 * CivilTime.millisecondsPerDay
-    private static let sampleSize = 20
+    static let prunedAge = 90 * CivilTime.millisecondsPerDay
+    static let sampleSize = 20
     /// No two zones are further apart.
-    private static let largestZoneShift: Int64 = 26 * 3_600_000
+    static let largestZoneShift: Int64 = 26 * 3_600_000
 
     let store: PulledOrderStore
     let source: any PullSource
     let question: PullQuestion
 
     /// Twenty orders are many, and so are three if they are over a quarter.
-    private static func isMany(_ count: Int, of total: Int) -> Bool { count >= 20 || count >= 3 && 4 * count > total }
+    static func isMany(_ count: Int, of total: Int) -> Bool { count >= 20 || count >= 3 && 4 * count > total }
 
     // MARK: Before a batch
 
@@ -32,12 +32,14 @@ struct HistoryGuard {
             return (order.id, old, abs(new - old), row?.state == .kept)
         }
         if let furthest = moved.max(by: { $0.distance < $1.distance }), !question.answers.contains(.drop) {
-            if Self.isMany(moved.count, of: try onDisk(store.countedOrders())) { throw .changed(example: furthest.id) }
+            if Self.isMany(moved.count, of: try onDisk(store.countedOrders())) {
+                throw .changed(example: furthest.id).about(moved.map { ($0.id, $0.from) })
+            }
             // A relaunched shop reuses its ids one at a time. It has also lost the orders around each, which an edit has not.
             if furthest.distance > CivilTime.millisecondsPerDay {
                 let neighbours = try onDisk(
                     store.orders(near: furthest.from, includingKept: furthest.wasKept, limit: Self.sampleSize))
-                if try lostOrders(ifManyOf: neighbours) != nil { throw .changed(example: furthest.id) }
+                if let lost = try lostOrders(ifManyOf: neighbours) { throw .changed(example: furthest.id).about(lost) }
             }
         }
         // `checkQuery` has checked the history of a query.
@@ -62,9 +64,9 @@ struct HistoryGuard {
             twins.append((old, order.id))
         }
         guard Self.isMany(twins.count, of: new.count), let lost = try lostOrders(ifManyOf: twins.map(\.old)),
-            let twin = twins.first(where: { lost.contains($0.old.id) })
+            let twin = twins.first(where: { $0.old.id == lost[0].id })
         else { return }
-        throw .renamed(twin.old.id, to: twin.new)
+        throw .renamed(twin.old.id, to: twin.new).about(lost)
     }
 
     // MARK: Before a reread removes orders
@@ -77,33 +79,44 @@ struct HistoryGuard {
         if answers.isEmpty && Self.isMany(missing.counted, of: total) {
             // The shop also leaves orders out of its lists, as when the plugin of their status is switched off.
             let sample = try onDisk(store.sample(placedSince: recent, unseenSince: beganAt, limit: Self.sampleSize))
-            if try lostOrders(ifManyOf: sample) != nil { throw .vanished(count: missing.counted) }
+            if let lost = try lostOrders(ifManyOf: sample) { throw .vanished(count: missing.counted).about(lost) }
         }
         // Unjudged orders may be sales, but they are more often the trash that the shop has emptied, so nobody is asked.
         let keepsAll = answers.contains(.keep) || Self.isMany(missing.unjudged, of: total)
         try onDisk(store.keepOrders(unseenSince: beganAt, placedBefore: keepsAll ? nil : recent))
     }
 
-    /// Returns the ids that the source no longer has with these times, if they are many.
-    private func lostOrders(ifManyOf sample: [PulledOrderStore.Order]) throws(PullFailure) -> Set<String>? {
-        var lost = Dictionary(uniqueKeysWithValues: sample.map { ($0.id, $0.placedAt) })
-        func note(_ order: PulledOrder) { if lost[order.id] == order.placedAt { lost.removeValue(forKey: order.id) } }
-        var answered = sample.count
-        if let shop = source as? any DeletingSource {
-            for order in sample {
-                do {
-                    let found = try shop.lookUp(order.id, placedAt: order.placedAt)
-                    if !found.isRemoval { note(found.order) }
-                } catch {
-                    answered -= 1
-                    if error.retryAfter != nil || answered == 0 { throw error }
-                    lost.removeValue(forKey: order.id)
-                }
+    /// Returns the orders that the source no longer has with these times, if they are many.
+    private func lostOrders(ifManyOf sample: [PulledOrderStore.Order]) throws(PullFailure) -> [PulledOrderStore.Order]?
+    {
+        let found = try lookUp(sample)
+        let lost = found.filter { $0.now == nil || $0.now?.placedAt != $0.known.placedAt }.map(\.known)
+        return Self.isMany(lost.count, of: found.count) ? lost : nil
+    }
+
+    /// Returns each order as the source has it now, or with nil if it is gone. An order on which a shop fails is left out.
+    /// A query passes all of its other orders to `other`.
+    func lookUp(_ orders: [PulledOrderStore.Order], other: (PulledOrder) -> Void = { _ in }) throws(PullFailure)
+        -> [(known: PulledOrderStore.Order, now: PulledOrder?)]
+    {
+        guard let shop = source as? any DeletingSource else {
+            let ids = Set(orders.map(\.id))
+            var found: [String: PulledOrder] = [:]
+            _ = try source.read(since: nil, from: nil) {
+                if ids.contains($0.id) { found[$0.id] = $0 } else { other($0) }
             }
-        } else {
-            _ = try source.read(since: nil, from: nil, note)
+            return orders.map { ($0, found[$0.id]) }
         }
-        return Self.isMany(lost.count, of: answered) ? Set(lost.keys) : nil
+        var results: [(known: PulledOrderStore.Order, now: PulledOrder?)] = []
+        for (index, order) in orders.enumerated() {
+            do {
+                let found = try shop.lookUp(order.id, placedAt: order.placedAt)
+                results.append((order, found.isRemoval ? nil : found.order))
+            } catch {
+                if error.retryAfter != nil || results.isEmpty && index == orders.count - 1 { throw error }
+            }
+        }
+        return results
     }
 
     // MARK: After an edit of the query
@@ -115,11 +128,11 @@ struct HistoryGuard {
         let reading = Reading(purpose: .history, time: try source.now())
         try store.database.transaction(failingWith: PullFailure.init) { () throws(PullFailure) in
             try onDisk(store.database.execute("CREATE TABLE added (placed INTEGER PRIMARY KEY, id TEXT)"))
-            var moved = (count: 0, example: "")
+            var moved: (count: Int, examples: [PulledOrderStore.Order]) = (0, [])
             _ = try source.read(since: nil, from: nil) { (order) throws(PullFailure) in
                 if let row = try onDisk(store.row(of: order.id)) {
                     if row.mayCount, let old = row.placedAt, let new = order.placedAt, abs(new - old) > tolerance {
-                        moved = (moved.count + 1, order.id)
+                        moved = (moved.count + 1, [(order.id, old)] + moved.examples.prefix(Self.sampleSize))
                     }
                     // With the new time, the history that follows raises no further question.
                     try onDisk(store.save(placedAt: order.placedAt, reading: reading.id, of: order.id))
@@ -129,10 +142,10 @@ struct HistoryGuard {
                 }
             }
             if !question.answers.contains(.drop), Self.isMany(moved.count, of: try onDisk(store.countedOrders())) {
-                throw .changed(example: moved.example)
+                throw .changed(example: moved.examples[0].id).about(moved.examples)
             }
             if !question.answers.contains(.keep), let (old, new) = try onDisk(renamedOrder(in: reading)) {
-                throw .renamed(old, to: new)
+                throw .renamed(old, to: new).about([(old, try onDisk(store.row(of: old))?.placedAt)])
             }
             try onDisk(store.database.execute("DROP TABLE added"))
         }

@@ -8,9 +8,13 @@ import SQLite
 
 extension PulledOrderStore {
     /// After a recount any ids are right, because the intake maps all earlier records again.
-    func checkIDs(of mapping: SourceMapping, isRecounted: Bool) throws(PullFailure) {
-        let rule = Database.Value.number(Int64(bitPattern: Digest(of: Array(mapping.orderIDRule.utf8)).low))
-        if !isRecounted, try onDisk(database.number("SELECT id_rule <> ? FROM progress, orders LIMIT 1", rule)) == 1 {
+    func checkIDs(of mapping: SourceMapping, _ mark: PullMark) throws(PullFailure) {
+        let rule = Database.Value.number(mapping.orderIDDigest)
+        let differsFromSample = !mark.sample.orders.isEmpty && mark.sample.idRule != String(mapping.orderIDDigest)
+        let differsFromFile =
+            try onDisk(database.number("SELECT id_rule <> ? FROM progress, orders LIMIT 1", rule)) == 1
+        // A recount has reset the mark.
+        if mark != PullMark() && (differsFromSample || differsFromFile) {
             throw PullFailure(
                 "the input's prefix or its field order_id has changed, so the orders would count twice",
                 remedy: "take that change back, or see the limits in docs/orders/pull.md")
@@ -20,8 +24,10 @@ extension PulledOrderStore {
 }
 
 extension SourceMapping {
+    var orderIDDigest: Int64 { Int64(bitPattern: Digest(of: Array(orderIDRule.utf8)).low) }
+
     /// Describes how an order gets its id. The file stores a digest of this text, so its form must not change.
-    fileprivate var orderIDRule: String {
+    private var orderIDRule: String {
         let sources = events.filter { $0.kind == .order || $0.kind == .purchase }.flatMap { $0.fields[.orderID] ?? [] }
         let rules = sources.map { source in
             switch source {

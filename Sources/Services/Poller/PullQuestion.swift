@@ -18,11 +18,7 @@ package struct PullQuestion {
     /// Returns nil unless the pull is waiting for an answer.
     package func read() -> PullFailure? {
         guard let bytes = try? SettingsLoader.contents(of: openPath) else { return nil }
-        let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n", maxSplits: 2).map(String.init)
-        guard lines.count == 3 else { return nil }
-        var question = PullFailure(lines[2], remedy: lines[1])
-        question.answers = lines[0].split(separator: " ").compactMap { PullAnswer(rawValue: String($0)) }
-        return question
+        return PullFailure(spelt: String(decoding: bytes, as: UTF8.self))
     }
 
     package func give(_ answer: PullAnswer) throws(TextFailure) {
@@ -38,9 +34,7 @@ package struct PullQuestion {
 
     /// Returns false if the file cannot be written.
     func ask(_ question: PullFailure) -> Bool {
-        let text = [question.answers.map(\.rawValue).joined(separator: " "), question.remedy, question.text]
-        let bytes = Array(text.joined(separator: "\n").utf8)
-        return FileReplacement.write(bytes, to: openPath, via: "\(openPath).tmp", mode: 0o600) == nil
+        FileReplacement.write(Array(question.spelling.utf8), to: openPath, via: "\(openPath).tmp", mode: 0o600) == nil
     }
 
     func withdraw() { unlink(openPath) }
@@ -52,6 +46,34 @@ package struct PullQuestion {
 
 extension PullFailure {
     private static let section = "see 'If orders vanish or change' in docs/orders/pull.md"
+
+    /// The form in which a question is stored: its answers, its remedy and its text, each on a line.
+    var spelling: String { [answers.map(\.rawValue).joined(separator: " "), remedy, text].joined(separator: "\n") }
+
+    init?(spelt spelling: String) {
+        let lines = spelling.split(separator: "\n", maxSplits: 2).map(String.init)
+        guard lines.count == 3 else { return nil }
+        self.init(lines[2], remedy: lines[1])
+        answers = lines[0].split(separator: " ").compactMap { PullAnswer(rawValue: String($0)) }
+    }
+
+    /// Returns the question with the orders that have raised it.
+    func about(_ orders: some Sequence<PulledOrderStore.Order>) -> PullFailure {
+        var question = self
+        question.suspects = Dictionary(orders.prefix(HistoryGuard.sampleSize).map { ($0.id, $0.placedAt) }) { $1 }
+        return question
+    }
+
+    /// The same question for a poller that lacks the file. It cannot drop vanished orders, because it does not know them.
+    var withoutFile: PullFailure {
+        guard answers == [.keep, .drop] else { return self }
+        var question = self
+        question.answers = [.keep]
+        question.remedy =
+            "bring them back at the source, or run 'rfmd resume --old-orders keep'; they cannot be dropped, because "
+            + "this machine lacks the pull's file"
+        return question
+    }
 
     static func changed(example id: String) -> PullFailure {
         question(
@@ -69,9 +91,9 @@ extension PullFailure {
                 + "if they are different orders, run 'rfmd resume --old-orders keep'", [.keep])
     }
 
-    static func vanished(count: Int) -> PullFailure {
+    static func vanished(count: Int?) -> PullFailure {
         question(
-            "\(count) recent orders have vanished from the shop, as after a relaunch",
+            "\(count.map(String.init) ?? "many") recent orders have vanished from the shop, as after a relaunch",
             remedy: "if they were real sales, run 'rfmd resume --old-orders keep', "
                 + "and otherwise 'rfmd resume --old-orders drop'", [.keep, .drop])
     }

@@ -36,6 +36,8 @@ final class PullWriter {
     private let reader: any TopicReader
     private let keyPrefix = Array("pull-\(UInt64.random(in: 0 ... .max))-".utf8)
     private var recordCount = 0
+    /// A sample of this source and mapping that has no orders yet.
+    private let emptySample: PullSample
     /// The hashed ids that the running poll has found unchanged. Noting them in the file would rewrite all of it at each
     /// poll of a query without the parameter.
     private var unchanged: (reading: Int64, ids: Set<Int>) = (0, [])
@@ -69,8 +71,13 @@ final class PullWriter {
         producer = try inLog(brokers.producer(name: "pull"))
         reader = try inLog(ports.brokers.reader("pull"))
         let (zone, limits) = ((source as? SQLSource)?.zone.name, configuration.settings.limits)
+        emptySample = PullSample(
+            source: String(plan.fingerprint), idRule: String(plan.mapping.orderIDDigest), zone: zone ?? "")
         try checkIDs(plan, zone: zone)
         let limitsDigest = Int64(limits.customersPerShard ?? 0) << 32 ^ Int64(limits.bytesPerShard ?? 0)
+        if try !onDisk(store.covers(stored, plan, limits: limitsDigest)) {
+            try historyGuard.check(stored.sample, against: emptySample)
+        }
         mark = try onDisk(
             store.resume(
                 at: stored, plan, limits: limitsDigest, zone: zone, findsDeletions: source is any DeletingSource))
@@ -82,12 +89,20 @@ final class PullWriter {
     }
 
     private func checkIDs(_ plan: PullPlan, zone: String?) throws(PullFailure) {
-        try store.checkIDs(of: plan.mapping, isRecounted: mark == PullMark())
+        try store.checkIDs(of: plan.mapping, mark)
         if source is any DeletingSource { return }
         try inLog(probe.refreshErasures(reader))
         try historyGuard.checkQuery(fingerprint: plan.fingerprint, zone: zone) {
             probe.judge($0, mayCount: false, now: ports.clock.now()) != nil
         }
+    }
+
+    /// Puts the file's present orders into the mark's sample. An open question stays.
+    func takeSample() throws(PullFailure) {
+        var sample = emptySample
+        sample.orders = try onDisk(store.sampleOrders())
+        (sample.question, sample.suspects) = (mark.sample.question, mark.sample.suspects)
+        mark.sample = sample
     }
 
     func endOffset() throws(PullFailure) -> Int64 { try inLog(reader.range(of: input)).end }

@@ -109,6 +109,16 @@ final class PulledOrderStore {
 
     // MARK: The file and the mark
 
+    private func identity(_ plan: PullPlan, limits: Int64) throws(DatabaseFailure) -> Int64 {
+        try database.identity() ^ Int64(bitPattern: plan.mappingDigest) ^ limits
+    }
+
+    /// Whether this file knows all records that were written up to the mark.
+    func covers(_ mark: PullMark, _ plan: PullPlan, limits: Int64) throws(DatabaseFailure) -> Bool {
+        let batch = try database.number("SELECT batch FROM progress") ?? 0
+        return try identity(plan, limits: limits) == mark.file && batch >= mark.batch
+    }
+
     /// Forgets the digests of the records that `stored` does not cover, and returns the mark with which to continue.
     /// `limits` identifies the shards' limits, which may have made them reject any order.
     func resume(at stored: PullMark, _ plan: PullPlan, limits: Int64, zone: String?, findsDeletions: Bool)
@@ -122,8 +132,8 @@ final class PulledOrderStore {
             mark.batch = max(batch, stored.batch)
             // Another mapping needs the history again, including the unchanged orders, as if the file were lost.
             mark.source = plan.fingerprint ^ plan.mappingDigest
-            mark.file = try database.identity() ^ Int64(bitPattern: plan.mappingDigest) ^ limits
-            if mark.file != stored.file || batch < stored.batch {
+            mark.file = try identity(plan, limits: limits)
+            if try !covers(stored, plan, limits: limits) {
                 try forgetDigests(afterBatch: 0)
                 (mark.pass, mark.reread) = (nil, .owed)
             } else if batch > stored.batch {

@@ -27,6 +27,8 @@ final class SourcePoller {
     private static let restFactor: Int64 = 9
     /// Trashing many orders at once must not flood the shop with requests.
     private static let lookUpsPerPoll = 20
+    /// Taking a sample reads the whole file, so polls do it only this often, in ms.
+    private static let sampleInterval: Int64 = 600_000
 
     private let plan: PullPlan
     private let configuration: Configuration
@@ -50,6 +52,8 @@ final class SourcePoller {
     private var uncountedOrders: [HealthProblem]
     private let question: PullQuestion
     private var hasAsked = false
+    /// When a poll last renewed the mark's sample, on the monotonic clock.
+    private var sampledAt: Int64?
 
     init(_ plan: PullPlan, _ configuration: Configuration, _ ports: PollerPorts, status: PullStatus, session: Int) {
         (self.plan, self.configuration, self.ports) = (plan, configuration, ports)
@@ -115,8 +119,19 @@ final class SourcePoller {
             polls.obey(retryAfter: retryAfter, at: now)
             rereads.obey(retryAfter: retryAfter, at: now)
         }
-        if !failure.answers.isEmpty { hasAsked = question.ask(failure) }
+        if !failure.answers.isEmpty {
+            hasAsked = question.ask(failure)
+            store(question: failure)
+        }
         log(failure)
+    }
+
+    /// Keeps the question in the mark until the next pass has ended, so that it also stops a poller without this file.
+    private func store(question: PullFailure) {
+        guard var mark = ports.exchange.latest(of: status.topic) else { return }
+        mark.sample.question = question.spelling
+        mark.sample.suspects = question.suspects.sorted { $0.key < $1.key }.map { .init(id: $0, placedAt: $1) }
+        ports.exchange.offer(mark, of: status.topic, after: 0, session: session)
     }
 
     /// The answer applies until a reread has ended, so one must be on its way.
@@ -176,6 +191,7 @@ final class SourcePoller {
         if poll.position == nil {
             try noteTrashWebhooks(since: since, writer)
             try findDueOrders(writer)
+            if writer.hasChanges { try renewSample(writer) }
             try showTally(writer)
         }
         let duration = clock.elapsed() - start
@@ -183,6 +199,15 @@ final class SourcePoller {
         poll.slowestPart = max(poll.slowestPart, duration)
         runningPoll = poll.position == nil ? nil : poll
         if poll.position == nil { finish(poll, &writer.mark) }
+    }
+
+    /// A file that was lost lacks most orders until the reread has ended, so the former sample is the better one.
+    private func renewSample(_ writer: PullWriter) throws(PullFailure) {
+        let (now, count) = (clock.elapsed(), writer.mark.sample.orders.count)
+        let isDue = count < HistoryGuard.sampleSize || sampledAt.map { now - $0 >= Self.sampleInterval } != false
+        guard isDue, writer.mark.reread != .owed || count == 0 else { return }
+        try writer.takeSample()
+        sampledAt = now
     }
 
     private func finish(_ poll: Poll, _ mark: inout PullMark) {
@@ -305,7 +330,8 @@ final class SourcePoller {
             writer.mark.reread = .done(at: clock.now())
             question.forgetAnswers()
         }
-        (writer.mark.pass, writer.hasChanges) = (nil, true)
+        (writer.mark.pass, writer.hasChanges, writer.mark.sample) = (nil, true, PullSample())
+        try writer.takeSample()
         if purpose == .history { writer.mark.stage = .firstPoll } else { try showTally(writer) }
         ports.logger.notice(
             .pullCompleted, "all orders have been read",

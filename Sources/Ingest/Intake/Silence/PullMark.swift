@@ -43,6 +43,8 @@ package struct PullMark: Equatable, Sendable {
     package var slowest: Int64 = 0
     /// The date of the earliest order that was ever read.
     package var oldest: Int64?
+    /// It has a record of its own, because it changes far less often.
+    package var sample = PullSample()
 
     package init() {}
 

@@ -9,6 +9,7 @@ struct PullWatch {
     private var unsaved: [String: String] = [:]
 
     private static let markPrefix = "pull/"
+    private static let samplePrefix = "sample/pull/"
     private static let acceptancePrefix = "accepted/pull/"
     /// The longest time limit of a query, in ms.
     private static let maxPartDuration: Int64 = 6 * 3_600_000
@@ -16,12 +17,16 @@ struct PullWatch {
     init(_ records: [String: String]) {
         accepted = records.filter { $0.key.hasPrefix(Self.acceptancePrefix) }
         for (key, text) in records where key.hasPrefix(Self.markPrefix) {
-            marks[String(key.dropFirst(Self.markPrefix.count))] = PullMark(text)
+            let topic = String(key.dropFirst(Self.markPrefix.count))
+            marks[topic] = PullMark(text)
+            if let sample = records[Self.samplePrefix + topic] { marks[topic]?.sample = PullSample(text: sample) }
         }
     }
 
     mutating func adopt(_ mark: PullMark, of topic: String) {
-        if marks.updateValue(mark, forKey: topic) != mark { unsaved[Self.markPrefix + topic] = mark.text }
+        let former = marks.updateValue(mark, forKey: topic)
+        if former != mark { unsaved[Self.markPrefix + topic] = mark.text }
+        if former?.sample ?? PullSample() != mark.sample { unsaved[Self.samplePrefix + topic] = mark.sample.text }
         // A rebuild can bring the accepted progress back, and must then hold actions again.
         let (key, progress) = acceptance(of: topic)
         if accepted[key] ?? progress != progress { (accepted[key], unsaved[key]) = (nil, "none") }
