@@ -18,6 +18,21 @@ import Testing
         #expect(try settings("data: \(path)").data?.value == folder.url.resolvingSymlinksInPath().path + "/shop")
     }
 
+    @Test func aFileThatHasBecomeALinkStartsNoEmptyShop() throws {
+        for name in ["shop", "repository"] {
+            try FileManager.default.createDirectory(at: folder.url(name), withIntermediateDirectories: true)
+        }
+        let target = try folder.write("inputs: [{ topic: t }]\ndata: .\n", to: "repository/rfmd.yaml")
+        let link = folder.url("shop/rfmd.yaml").path
+        try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: target)
+        _ = try folder.write("", to: "shop/log.db")
+        let error = #expect(throws: SettingsProblems.self) { try Configuration.load(link) }
+        #expect(error?.text.contains("The shop is in \(folder.url("shop").resolvingSymlinksInPath().path):") == true)
+        // A link to the file of an existing shop is in order.
+        _ = try folder.write("", to: "repository/log.db")
+        #expect(try Configuration.load(link).settings.data?.value.hasSuffix("/repository") == true)
+    }
+
     @Test func thePathsThatTheFileLeavesOutAreInTheFolder() throws {
         let settings = try settings("data: /srv/shop\ncockpit: { folder: /srv/pages }")
         let paths = [

@@ -1,4 +1,6 @@
 // The `data` key, which puts the topics into the embedded log, and the services' files next to it.
+import Glibc
+import TextIO
 
 extension SettingsLoader {
     static func dataFolder(_ root: inout Section, origin: TextOrigin) -> Located<String>? {
@@ -6,7 +8,19 @@ extension SettingsLoader {
             _ = root.node("data")
             return nil
         }
-        return root.nonEmpty("data").map { absolute($0, root.problems) }
+        guard let written = root.nonEmpty("data") else { return nil }
+        let folder = absolute(written, root.problems)
+        // The file may have been moved away from its shop, with a link left in its place.
+        func hasLog(_ path: String) -> Bool { access("\(path)/log.db", F_OK) == 0 }
+        let besideLink = ConfigurationFiles.folder(of: root.problems.file) + written.value
+        if !written.value.hasPrefix("/"), !hasLog(folder.value), hasLog(besideLink), let shop = resolvedPath(besideLink)
+        {
+            root.problems.add(
+                at: written,
+                "is relative, and this file is a link, so it would mean the empty \(folder.value) beside the link's target. "
+                    + "The shop is in \(shop): write that path here, and make the file's other paths absolute too")
+        }
+        return folder
     }
 
     /// A relative path starts at the configuration file, so that a command finds the same files from any folder, and
