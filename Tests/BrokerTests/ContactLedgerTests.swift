@@ -22,6 +22,9 @@ extension TransportTests {
                 attributes: { marketing: consent, email: contact }
                 warnings: [{ name: silent, when: "orders_total > 0 && recency >= 2", cooldown: 1d }]
                 playbooks: [{ name: win_back, trigger: { warning: silent }, again: 60d }]
+                cockpit:
+                  socket: "\(fixture.folder.url("socket").path)"
+                  lists: [{ name: everybody, where: "orders_total > 0", contactable: true }]
                 \(fixture.hasIdentity ? "identity: {}\nerasure: { within: 3650d }\npartitions: 1" : "")
                 """
         }
@@ -43,14 +46,16 @@ extension TransportTests {
             try fixture.awaitDrained(daemon, group: fixture.hasIdentity ? "\(fixture.group)-intake" : nil)
         }
 
-        private func run(_ arguments: String...) throws {
+        /// Returns the command's errors.
+        @discardableResult private func run(_ arguments: String..., succeeds: Bool = true) throws -> String {
             let yaml = fixture.yaml {
                 configure(&$0)
                 $0.emitFrom = "first-start"
             }
             let path = try fixture.folder.write(yaml, to: "rfmd.yaml")
             let result = try Command.run(try Repository.binary(), arguments + ["--config", path])
-            try #require(result.status == 0, "\(result.errorText)")
+            try #require((result.status == 0) == succeeds, "\(result.errorText)")
+            return result.errorText
         }
 
         /// Returns the customer of each trial event, with the reason if they were skipped.
@@ -115,6 +120,19 @@ extension TransportTests {
             }
             #expect(try trials(3, daemon) == ["met entered", "new entered", "no consent"])
             try daemon.stop()
+        }
+
+        @Test func noListOfPeopleToContactIsExportedDuringAPauseWithoutADaemon() throws {
+            try contactOneAndCrash()
+            try fixture.brokers.delete(fixture.outputs.versions)
+            try run("recount", "--accept-loss")
+            let daemon = try fixture.startDaemon(configure).awaitReady()
+            try daemon.awaitLog("code=actions_paused")
+            try daemon.stop()
+            #expect(
+                try run("query", "--list", "everybody", "--csv", succeeds: false).contains("may have lost opt-outs"))
+            try run("resume", "--yes")
+            try run("query", "--list", "everybody", "--csv")
         }
 
         @Test(.needsKafka) func aRecountAfterAReturnToTheFirstEditionPausesActions() throws {

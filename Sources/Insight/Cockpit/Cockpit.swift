@@ -71,6 +71,8 @@ package final class Cockpit: Sendable {
 
         /// Asks the services on this machine how they are.
         package var health: @Sendable () -> ShopHealth = { .unknown }
+        /// Reads the log, so that the answer depends on no daemon.
+        package var areActionsPaused: @Sendable () throws(TextFailure) -> Bool = { false }
         /// The health's problems in the last seconds. Unlike `health`, it does not wait for a service.
         package var recentProblems: @Sendable () -> [HealthProblem.Kind] = { [] }
         /// Returns which sources have stopped, or nil if the daemon does not report that.

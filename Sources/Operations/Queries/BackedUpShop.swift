@@ -55,6 +55,7 @@ package struct BackedUpShop {
 
         var options = configuration.map { Cockpit.Options($0) } ?? Cockpit.Options()
         options.fetchEndOffsets = Cockpit.Options().fetchEndOffsets
+        options.areActionsPaused = Cockpit.Options().areActionsPaused
         options.fitsOnDemand = true
         options.segments = segments
         options.source = .files(names: [lastComponent(ofPath: path)], until: time, report: summary)

@@ -17,6 +17,8 @@ extension Cockpit.Options {
                 return .success(try client.endOffsets(of: configuration.outputs, ladders))
             } catch { return .failure(.init(text: error.text)) }
         }
+        areActionsPaused = { [reader = PauseReader(configuration)] () throws(TextFailure) in try reader.read().isPaused
+        }
         describesCluster = configuration.settings.terms.describesCluster
         apply(configuration)
     }

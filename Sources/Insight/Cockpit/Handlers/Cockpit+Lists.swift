@@ -102,7 +102,9 @@ extension Cockpit {
     /// An export of people to contact leaves rfmd, where neither a later opt-out nor the page's warning reaches it.
     func requireAllOptOuts(_ metadata: QueryMetadata) throws(Problem) {
         try metadata.requireCurrentConsents()
-        guard options.health().problems.contains(where: { $0.kind == .actionsPaused }) else { return }
+        do throws(TextFailure) { if try !options.areActionsPaused() { return } } catch {
+            throw Problem(503, "rfmd cannot tell whether opt-outs are missing: \(error.text)", "try again in a moment")
+        }
         throw Problem(503, "a repair may have lost opt-outs", "send them again, and run 'rfmd resume'")
     }
 
