@@ -253,7 +253,8 @@ let package = Package(
             "Services/SenderService",
             [
                 "Model", "Rules", "Codec", "SQLite", "Threads", "Processes", "Telemetry", "HTTPServer", "Intake",
-                "Worker", "Feed", "Delivery", "History", "Reporting", "Settings", "Config", "Folders", "Hosting",
+                "Worker", "Feed", "Delivery", "History", "Reporting", "Settings", "Config", "Folders", "Topics",
+                "Hosting",
             ]),
         library(
             "Services/CockpitService",
@@ -432,7 +433,7 @@ let package = Package(
             [
                 "Config", "Commands", "Delivery", "History", "HTTPClient", "HTTPServer", "Intake", "Model", "Rules",
                 "Settings", "Telemetry", "Worker", "Feed", "TestSupport", "Codec", "Threads", "Webhooks",
-                "SnapshotStore", "Backup", "Folders", "Setup", "SenderService", "SQLite",
+                "SnapshotStore", "Backup", "Folders", "Setup", "SenderService", "SQLite", "LocalLog",
             ]),
         tests("OptionsTests", ["Options", "TestSupport"]),
         tests("TidyTests", ["Config", "Settings", "Codec", "Rules", "Model", "TestSupport"]),

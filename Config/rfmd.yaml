@@ -13,7 +13,7 @@ kafka:
 # destinations:                      # the receivers to which `rfmd deliver` sends events
 #   - { name: erp, kind: webhook, url: { credential: erp-url }, secrets: [{ credential: erp }], events: [tier, warnings] }
 #   - { name: sales, kind: feishu, url: { credential: sales-url }, events: [warnings], digest: 15m }
-# deliver: { folder: /var/lib/rfmd-deliver, listen: "127.0.0.1:9471" }
+# deliver: { folder: /var/lib/rfmd-deliver, listen: "127.0.0.1:9471" }   # add 'failover: true' so that another sender can take over
 inputs:
   - topic: shop.events               # JSON with rfmd's own field names; see docs/orders/inputs.md
     format: native

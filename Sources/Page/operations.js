@@ -32,11 +32,14 @@ const REMEDIES = {
   reload_rejected: 'reload',
   configuration_invalid: 'validate',
   topics_invalid: 'status',
+  messages_missed: 'status',
   inputs_differ: 'status',
   rules_differ: 'status',
   edits_left_out: 'edits',
   fit_outdated: 'status',
 };
+// The states of a destination that need nobody's attention.
+const CALM = ['ok', 'standby'];
 
 const size = bytes => {
   const power = Math.min(4, Math.max(0, Math.floor(Math.log2(Math.max(bytes, 1)) / 10)));
@@ -223,7 +226,7 @@ const remedies = ({ name, state, counts, is_full }) => {
   const run = verb => `${rfmd(`deliver ${verb}`)} ${name.startsWith('-') ? '-- ' : ''}${name}`,
     commands = { failing: run('test'), gone: run('retry'), stalled: service('log', 'rfmd-deliver') };
   return [
-    state !== 'ok' && [state, state === 'misconfigured' ? service('reload', 'rfmd-deliver') : commands[state]],
+    !CALM.includes(state) && [state, state === 'misconfigured' ? service('reload', 'rfmd-deliver') : commands[state]],
     is_full && ['full'],
     counts.refused + counts.in_doubt > 0 && ['review', run('list')],
     counts.lost > 0 && ['lost'],
@@ -248,7 +251,7 @@ function destination(d) {
       { class: 'tags' },
       h('b', {}, ownName(d.name)),
       h('span', { class: 'tag' }, d.kind),
-      h('span', { class: d.state === 'ok' ? 'tag' : 'tag warned' }, t(`delivery.${d.state}`)),
+      h('span', { class: CALM.includes(d.state) ? 'tag' : 'tag warned' }, t(`delivery.${d.state}`)),
     ),
     d.reason && h('p', {}, h('code', {}, d.reason)),
     h(
@@ -309,7 +312,7 @@ function instanceTable(members) {
   const columns = [
     { head: t('instance'), cell: m => h('code', {}, m.instance) },
     { head: t('instance.service'), cell: m => t(`service.${m.service}`) },
-    { head: t('state'), cell: m => h('span', { class: m.state === 'ready' ? 'tag' : 'tag warned' }, t(`instance.${m.state}`)) },
+    { head: t('state'), cell: m => h('span', { class: ['ready', 'standby'].includes(m.state) ? 'tag' : 'tag warned' }, t(`instance.${m.state}`)) },
     { head: t('instance.release'), cell: m => m.release },
     { head: t('instance.rules'), cell: m => orDash(m.rules, n => num(n)) },
     { head: t('shards'), cell: m => [...m.shards, ...(m.runs_intake ? [t('instance.intake')] : [])].join(', ') },

@@ -39,7 +39,7 @@ import Testing
         ("contacts:GROUP:resumed", .pause(.resumed)), ("contacts:GROUP:restored", .pause(.restored)),
         ("restore:GROUP", .restoreMarker), ("profiles:GROUP:7", .profileMarker(shard: 7)),
         ("cockpit:GROUP:access", .accessMarker), ("undone:GROUP:5-9", .undoneImport(name: "5-9")),
-        ("number:GROUP:3-\(hex)", .ruleSetNumber(3, id: hex)),
+        ("sender:GROUP:crm", .senderMarker(destination: "crm")), ("number:GROUP:3-\(hex)", .ruleSetNumber(3, id: hex)),
         ("origin:GROUP:\(hex)/\(hex)", .origin(version: digest, set: digest)),
     ]
 

@@ -233,7 +233,8 @@ import Testing
     @Test func alertsAndDashboardUseExistingMetrics() throws {
         let orphan = OrphanedMessages(destination: "b", count: 1, actions: 1, expiry: 1...1)
         let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
-        let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true, orphans: [orphan])
+        let sender = DeliveryEndpoints(
+            statuses: [destination], hasStartingOffsets: true, orphans: [orphan], isActive: true)
         let existing = names(Self.text(isServed: true) + Self.cockpitText + sender.metrics + (try receiverText()))
         var count = 0
         for file in ["rfmd.rules.yml", "rfmd.rules.test.yml", "rfmd.json"] {
@@ -289,7 +290,8 @@ import Testing
     @Test func theReferenceHasEveryExposedMetricWithItsLabels() throws {
         let orphan = OrphanedMessages(destination: "b", count: 1, actions: 1, expiry: 1...1)
         let destination = DestinationStatus(name: "a", kind: "webhook", state: "ok", counts: .init(), lag: 0, lostAt: 0)
-        let sender = DeliveryEndpoints(statuses: [destination], hasStartingOffsets: true, orphans: [orphan])
+        let sender = DeliveryEndpoints(
+            statuses: [destination], hasStartingOffsets: true, orphans: [orphan], isActive: true)
         let texts: [String] = [Self.text(isServed: true), Self.cockpitText, sender.metrics, try receiverText()]
         let (suffix, label) = (#/_(bucket|sum|count)$/#, #/(\w+)="/#)
         var exposed: Set<String> = []

@@ -29,6 +29,7 @@ final class SenderSimulation {
     var erasures: (() -> KnownErasures)?
     /// Given the current time, returns the time up to which the actions topic has been read.
     var actionsReadAt: (Int64) -> Int64? = { $0 }
+    var allowsRequest: (_ isRepeatable: Bool) -> Bool = { _ in true }
     private(set) var pauses = 0
     private var inFlight: [(tag: Int, outcome: WebPool.Outcome, end: Int64)] = []
 
@@ -51,6 +52,7 @@ final class SenderSimulation {
                 if case .paused = $0 { pauses += 1 }
                 if lookup != nil { reports += "\($0)\n" }
             })
+        sender?.allowsRequest = { [unowned self] in allowsRequest($0) }
     }
 
     /// Prevents the sender from retaining the simulation. Otherwise the temporary folder would never be removed.

@@ -10,7 +10,7 @@ import Testing
         "it only waits, or measures a duration": """
         CommittedShards+Brokers DeliverCommand DeliveryService FeedPorts+Brokers FeedPorts+Brokers FirstPull FirstPull
         FitWatcher+Brokers IdentityCheck ImportArrival InitialLoad SenderSocket TrialFeed UpgradeCheck
-        UpgradeCheck+Brokers BackupSaving GroupLink RuleNumbering
+        UpgradeCheck+Brokers BackupSaving GroupLink RuleNumbering Failover Failover Failover SenderElection
         """,
         "it only shows, logs or checks something, and stores nothing": """
         AggregateScan Alerts BacklogCheck BacktestCommand BackupWatch BackupWatch CampaignOptions CampaignsCommand

@@ -64,15 +64,6 @@ enum ResumeCommand {
         "An owner can repeat opt-outs and erasures in the cockpit, and resume at \(configuration.cockpitLink)/#/settings"
     }
 
-    /// Keeps a list or a report from going out during a hold, when it may still name people who have opted out or were
-    /// erased. It asks the daemon, because the commands that deliver them need no access to Kafka.
-    static func requireNoHold(_ settings: Settings) throws(TextFailure) {
-        let status = try? StatusBoard(hasAllServices: false).status(of: .daemon, at: settings.listen)
-        guard status?.problems.contains(ActionPause.holdProblem) == true else { return }
-        throw TextFailure(
-            text: "nothing was delivered, because messages are held after a restore: \(ActionPause.remedy)")
-    }
-
     private static func answerPulls(_ text: String, _ configuration: Configuration, _ invocation: Invocation) throws {
         guard let answer = PullAnswer(rawValue: text) else {
             throw invocation.usageError("--old-orders expects keep or drop")

@@ -25,6 +25,8 @@ extension Configuration {
 extension KafkaSettings {
     /// The intake's consumer group. It is separate, so that its rebalances do not disturb the workers.
     package var intakeGroup: String { group + intakeGroupSuffix }
+    /// The consumer group in which the senders elect the active one.
+    package var senderGroup: String { group + "-deliver" }
 }
 
 private let intakeGroupSuffix = "-intake"
@@ -56,7 +58,7 @@ extension OutputTopics {
         let others: [String: WritableKeyPath<OutputTopics, String>] = [
             "tags": \.tags, "actions": \.actions, "trials": \.trials, "identity": \.identity, "requests": \.requests,
             "relay": \.relay, "erased": \.erased, "profiles": \.profiles, "alerts": \.alerts, "snapshots": \.snapshots,
-            "health": \.health,
+            "health": \.health, "deliveries": \.deliveries,
         ]
         for (key, output) in others {
             let standard = self[keyPath: output]

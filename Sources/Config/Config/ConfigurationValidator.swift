@@ -102,12 +102,12 @@ struct ConfigurationValidator {
 
     func topics(_ settings: Settings, _ ladders: [LadderSource]) {
         // These keys of `outputs.topics` belong to optional features: the intake, grace periods, tags, playbooks,
-        // alerts, identity, erasure, profiles, the copies of snapshots and the group's health. While a feature is off,
-        // its key may name a ladder's topic instead. If there is no such ladder, the key is harmless and is not
-        // reported.
+        // alerts, identity, erasure, profiles, the copies of snapshots, the group's health and the senders' failover.
+        // While a feature is off, its key may name a ladder's topic instead. If there is no such ladder, the key is
+        // harmless and is not reported.
         let optionalKeys = [
             "events", "intake", "downgrades", "tags", "actions", "trials", "alerts", "identity", "requests", "relay",
-            "erased", "profiles", "snapshots", "health",
+            "erased", "profiles", "snapshots", "health", "deliveries",
         ]
         let hasIntake = settings.inputs.contains { $0.intake != nil }
         let outputs = OutputTopics(settings.outputs, ladders: ladders.map(\.name))

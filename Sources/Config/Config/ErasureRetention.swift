@@ -9,7 +9,7 @@ import Worker
 
 extension OutputTopics {
     /// The topics in which no customer id ever appears.
-    var withoutIDs: [String] { [journal, versions, erased, health] }
+    var withoutIDs: [String] { [journal, versions, erased, health, deliveries] }
 }
 
 package struct ErasureRetention: Sendable {

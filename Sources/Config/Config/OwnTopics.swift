@@ -16,10 +16,9 @@ extension Configuration {
 }
 
 extension Settings {
-    /// The optional outputs through which the instances share their state and their health.
+    /// The optional outputs through which the instances share their state, their health and their deliveries.
     var sharedOutputs: OptionalOutputs {
-        let copies: OptionalOutputs = snapshots.isInKafka ? .snapshots : []
-        return group == nil ? copies : copies.union(.health)
+        [snapshots.isInKafka ? .snapshots : [], group == nil ? [] : .health, deliver.failsOver ? .deliveries : []]
     }
 }
 
@@ -88,7 +87,13 @@ package struct OwnTopics {
         if optionalOutputs.contains(.health) {
             topics.append(TopicSpecification(name: outputs.health, partitions: 1, configuration: Self.oftenCompacted))
         }
+        if optionalOutputs.contains(.deliveries) { topics.append(Self.specification(ofDeliveries: outputs.deliveries)) }
         return topics.map { retention?.applied(to: $0) ?? $0 }
+    }
+
+    /// A sender creates this topic too, so that it need not wait for a daemon's restart.
+    package static func specification(ofDeliveries topic: String) -> TopicSpecification {
+        TopicSpecification(name: topic, partitions: 1, configuration: oftenCompacted)
     }
 
     private func intakeTopics(_ partitions: Int32, _ brokers: [String: String]) -> [TopicSpecification] {

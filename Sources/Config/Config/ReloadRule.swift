@@ -89,6 +89,7 @@ struct ReloadRule: Sendable {
         restart("cockpit.alerts (turning them off)", [.cockpit], when: { $0.turnsAlertsOff }),
 
         restart("deliver.folder", [.sender]) { $0.settings.deliver.folder.value },
+        restart("deliver.failover", [.sender]) { $0.settings.deliver.failsOver },
         restart("deliver.listen", [.sender]) { $0.settings.deliver.listen.value },
 
         restart("receive.listen", [.receiver]) { $0.settings.receive.listen.value },

@@ -4,6 +4,7 @@ import Codec
 import Feed
 import Intake
 import Model
+import Worker
 
 package struct OutputEvent: Sendable {
     package enum Scalar: Sendable, Equatable {
@@ -93,6 +94,16 @@ package struct OutputEvent: Sendable {
             action?.stated = data.member("route").map { ($0.string("to"), $0.string("consent")) }
         }
         if readsFields { addFields(of: data, path: []) }
+    }
+
+    /// Returns a record's event, and its body in structured mode.
+    static func read(_ record: RawRecord, headers: (RawRecord) -> [RecordHeader], _ document: Document) -> (
+        event: OutputEvent, body: [UInt8]
+    )? {
+        guard let value = record.value else { return nil }
+        if let event = OutputEvent(value, document, readsFields: false) { return (event, Array(value)) }
+        let body = EventEnvelope.structured(data: value, headers: headers(record))
+        return body.withUnsafeBytes { OutputEvent($0, document, readsFields: false) }.map { ($0, body) }
     }
 
     /// Returns the time of a queued event, in ms.

@@ -53,6 +53,9 @@ package final class RunningDestination: DestinationRunner {
         package var oldestQueuedAt: Int64?
         /// When events were last lost to retention, in ms.
         package var lostAt: Int64?
+        /// When the queue began after an earlier sender, and when a takeover dropped a sync, until that is dealt with.
+        package var gapAt: Int64?
+        package var syncLostAt: Int64?
         /// The consumer lag in offsets, or nil until the feed has connected to the topics.
         package var lag: Int64?
         /// Why the topics cannot be read.
@@ -69,6 +72,7 @@ package final class RunningDestination: DestinationRunner {
     private let erasures: (@Sendable () -> KnownErasures)?
     private let refusals: KnownRefusals?
     private let clock: TrustedClock
+    private let allowsRequest: @Sendable (_ isRepeatable: Bool) -> Bool
     private let report: @Sendable (DeliveryEvent) -> Void
     private let state = Mutex(Status())
     /// The time up to which the feed has read the actions topic. The feed sets it, and the sender reads it.
@@ -89,13 +93,14 @@ package final class RunningDestination: DestinationRunner {
         clock: TrustedClock = TrustedClock(),
         inboxes: @escaping @Sendable () -> InboxGuard? = { nil },
         hold: @escaping @Sendable () -> HoldState = { .free },
-        maySend: @escaping @Sendable () -> Bool = { true },
+        maySend: @escaping @Sendable () -> Bool = { true }, marker: SenderMarker? = nil,
+        allowsRequest: @escaping @Sendable (_ isRepeatable: Bool) -> Bool = { _ in true },
         report: @escaping @Sendable (DeliveryEvent) -> Void
     ) {
         (self.destination, self.topics, self.queue, self.report) = (destination, topics, queue, report)
         (self.erasures, self.refusals) = (erasures, refusals)
-        self.clock = clock
-        feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports) } }
+        (self.clock, self.allowsRequest) = (clock, allowsRequest)
+        feedThread.start("feed") { [self] in feedThread.repeatUntilStopped(pause: 1_000) { read(ports, marker) } }
         senderThread.start("sender") { [self] in
             senderThread.repeatUntilStopped(pause: 1_000) { if maySend() { send(inboxes(), hold) } }
         }
@@ -107,6 +112,7 @@ package final class RunningDestination: DestinationRunner {
             (status.counts, status.oldestQueuedAt) = (try queue.counts(), try queue.oldestQueuedAt(now: clock.now()))
             status.deliveredActions = try queue.deliveredActions()
             status.lostAt = try queue.value(of: .lostAt)
+            (status.gapAt, status.syncLostAt) = (try queue.value(of: .gapAt), try queue.value(of: .syncLostAt))
         } catch { status.queueProblem = error.text }
         return status
     }
@@ -126,8 +132,9 @@ package final class RunningDestination: DestinationRunner {
     package var hasStoppedSending: Bool { !senderThread.isRunning }
 
     /// Reads until the destination stops or something fails.
-    private func read(_ ports: FeedPorts) {
+    private func read(_ ports: FeedPorts, _ marker: SenderMarker?) {
         let feed = TopicFeed(destination, topics, queue, ports, clock: clock, report: report)
+        feed.marker = marker
         do {
             while feedThread.shouldRun {
                 if try feed.step() { wakeSender.withLock { $0 }() }
@@ -162,6 +169,7 @@ package final class RunningDestination: DestinationRunner {
                     destination, queue, pool, lookup: ContactLookup(for: destination), erasures: erasures,
                     refusals: refusals, inboxes: inboxes, hold: hold,
                     now: clock.now, actionsReadAt: { [self] in actionsReadAt.withLock { $0 } }, report: report)
+            sender.allowsRequest = allowsRequest
             while senderThread.shouldRun && clock.isHeld == isLeapHeld {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)

@@ -51,6 +51,9 @@ final class TopicFeed {
     private var backlog: [String: TopicTail.Offsets] = [:]
     private var inDoubtUntil: Int64?
     private var repeatsUntil: Int64?
+    private var hasGap = false
+    /// It is nil for an orphan, and once this feed has tried to write it.
+    var marker: SenderMarker?
     /// Whether the offsets of topics that the destination no longer reads must be kept.
     var keepsOtherOffsets = false
     private var topicsCheckedAt: Int64?
@@ -136,6 +139,9 @@ final class TopicFeed {
         let wanted = Set(topics.events + (sync == nil ? [] : topics.ladders) + [topics.actions].compactMap(\.self))
         let ranges = try ports.ranges(wanted.sorted())
         let known = try queue.offsets()
+        if known.isEmpty, try marker?.exists() == true {
+            try queue.noteEarlierSender(of: destination, now: clock.now())
+        }
         let knownTopics = Set(known.keys.map(\.topic))
         var (next, lost, topicsStartedAtEnd) = ([TopicPartition: Int64](), Int64(0), Set<String>())
         for (partition, range) in ranges {
@@ -183,6 +189,10 @@ final class TopicFeed {
         }
         (ends, topicsCheckedAt) = (ranges.mapValues(\.end), clock.elapsed())
         (inDoubtUntil, repeatsUntil) = (try queue.value(of: .inDoubtUntil), try queue.value(of: .repeatsUntil))
+        hasGap = try queue.value(of: .gapAt) != nil
+        if !next.isEmpty, let marker = marker.take(), try queue.value(of: .markedAt) == nil, marker.write() {
+            try queue.set(.markedAt, to: clock.now())
+        }
         backlog = [:]
         for (partition, end) in try queue.offsets(in: "restored_offsets") where end <= ends[partition] ?? 0 {
             if next[partition] ?? end < end { backlog[partition.topic, default: [:]][partition] = end }
@@ -208,6 +218,9 @@ final class TopicFeed {
                 }
                 entry.isInDoubt = record.timestamp ?? .max <= inDoubtUntil ?? .min
                 entry.mayHaveArrived = record.timestamp ?? .max <= repeatsUntil ?? .min
+                // The operator selects the events of a gap by this time.
+                if entry.isInDoubt && hasGap { entry.queuedAt = record.timestamp }
+                entry.origin = (partition, record.offset)
                 entries.append(entry)
             })
         for (partition, offset) in reached { reached[partition] = min(offset, end(partition)) }
@@ -218,14 +231,8 @@ final class TopicFeed {
     }
 
     private func entry(_ record: RawRecord, of partition: TopicPartition, _ tail: TopicTail) -> DeliveryQueue.Entry? {
-        guard let value = record.value else { return nil }
-        var body = Array(value)
-        var parsed = OutputEvent(value, document, readsFields: false)
-        if parsed == nil {
-            body = EventEnvelope.structured(data: value, headers: tail.headers(of: record))
-            parsed = body.withUnsafeBytes { OutputEvent($0, document, readsFields: false) }
-        }
-        guard let event = parsed else {
+        if record.value == nil { return nil }
+        guard let (event, body) = OutputEvent.read(record, headers: tail.headers, document) else {
             report(.unreadable(partition.topic, offset: record.offset))
             return nil
         }

@@ -256,6 +256,7 @@ package final class ServiceFileRestore {
         let database = try Database(store: path)
         var rows = try database.storedOffsets()
         var lost: Set<String> = []
+        var isMoved = false
         let translated = Dictionary(grouping: rows, by: \.table).flatMap { table, own in
             translate(Dictionary(own.map { ($0.partition, $0.reachable(among: rows)) }) { $1 })
                 .map { StoredOffset(table: table, partition: $0, next: $1) }
@@ -263,7 +264,7 @@ package final class ServiceFileRestore {
         switch outputs {
         case .moved:
             if try !isCopy && database.belongs(to: cluster) { break }
-            rows = rows.map { $0.moved(to: 0) } + translated
+            (rows, isMoved) = (rows.map { $0.moved(to: 0) } + translated, true)
         case .replaced(let isReplaced):
             // A copy from the backup reads a replaced topic from its start. A surviving file may already have followed
             // the new topic, so it starts again only if one of its offsets is beyond the end.
@@ -279,6 +280,8 @@ package final class ServiceFileRestore {
         if case .queue(_, let deduplicates) = file.kind {
             let queue = try DeliveryQueue(path)
             try queue.readFirst(below: ends)
+            if isMoved { try queue.forgetPosition() }
+            try queue.forgetRecords(in: isMoved ? Set(rows.map(\.partition.topic)) : lost)
             if lost.contains(configuration.outputs.actions) { try queue.expireActions() }
             if isCopy { try queue.noteRestore(deduplicates: deduplicates, now: now) }
         }

@@ -351,6 +351,7 @@ package struct TopicPreparation: Sendable {
             || name == outputs.erased && optionalOutputs.contains(.erasure)
             || name == outputs.profiles && optionalOutputs.contains(.profiles)
             || name == outputs.health && optionalOutputs.contains(.health)
+            || name == outputs.deliveries && optionalOutputs.contains(.deliveries)
         if isCompacted, value("cleanup.policy") != "compact" {
             return
                 "the topic '\(name)' must be compacted, or rfmd loses the data that it stores there: set cleanup.policy=compact (currently "

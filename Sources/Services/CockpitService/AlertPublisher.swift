@@ -81,6 +81,10 @@ final class AlertPublisher: Sendable {
     /// Evaluates the alerts if an evaluation is due, and drains the outbox. Returns an error message, or nil on
     /// success.
     private func step(_ progress: inout Progress) -> String? {
+        if cockpit.health().isCockpitStandby {
+            (progress.dueAt, progress.look) = (TrustedClock.monotonic() + AlertPublisher.failureWait, nil)
+            return nil
+        }
         do {
             let store = try AlertStore(path)
             let source = try progress.source ?? fetchSource()

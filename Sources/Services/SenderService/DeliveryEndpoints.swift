@@ -13,14 +13,24 @@ struct DeliveryEndpoints {
     var hasStartingOffsets: Bool
     var orphans: [OrphanedMessages] = []
     var clockProblems: [HealthProblem] = []
+    /// Whether this is the active one of several senders. Nil without failover.
+    var isActive: Bool?
+
+    var status: ServiceStatus {
+        var status = ServiceStatus(problems: problems)
+        // A sender that is still joining, or cannot join, does not know of an active one.
+        if let isActive, isActive || hasStartingOffsets { status.role = isActive ? .active : .standby }
+        return status
+    }
 
     func respond(_ request: HTTPRequest) -> HTTPResponse {
         switch request.path {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
-        case "/health": return ServiceStatus(problems: problems).response
+        case "/health": return status.response
         case "/status":
             return HTTPResponse(
-                200, DestinationStatus.json(statuses, orphans: orphans) + "\n", type: "application/json")
+                200, DestinationStatus.json(statuses, orphans: orphans, isActive: isActive) + "\n",
+                type: "application/json")
         case "/readyz", "/-/ready":
             let offsets = HealthCheck(
                 "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched yet")
@@ -40,7 +50,7 @@ struct DeliveryEndpoints {
             let text = "messages wait for the destination '\($0.destination)', which is no longer configured"
             return HealthProblem(.messagesOrphaned, text, remedy: "run 'rfmd deliver move' or 'rfmd deliver discard'")
         }
-        return paused + orphaned + clockProblems
+        return paused + statuses.flatMap(\.omissions) + orphaned + clockProblems
     }
 
     var metrics: String {
@@ -69,6 +79,10 @@ struct DeliveryEndpoints {
         }
         metrics.add(
             "rfmd_deliver_build_info", .gauge, "The version of this program.", [([("version", programVersion)], 1)])
+        if let isActive {
+            metrics.add(
+                "rfmd_deliver_active", .gauge, "1 for the active sender, and 0 for a standby.", isActive ? 1 : 0)
+        }
         add("rfmd_deliver_read_total", .counter, "Records read, and profiles queued.") { $0.counts?.read }
         add(
             "rfmd_deliver_messages", .gauge, "Messages in the queue.", by: "state",

@@ -50,6 +50,10 @@ package final class DeliveryService: Sendable {
     private let watch: ErasureWatch?
     private let versions: VersionsWatch
     private let orphanWatch: OrphanWatch
+    /// Nil unless the senders elect one of them. Without it, this sender is always active.
+    private let failover: Failover?
+    /// Whether this sender was active at the latest `poll`.
+    private let wasActive = Atomic(false)
     private let actionsTopic: String
     private let hasBackups: Bool
     private let slots = Mutex<[Slot]>([])
@@ -85,6 +89,7 @@ package final class DeliveryService: Sendable {
         hasBackups = configuration.settings.backup.folder != nil
         versions = VersionsWatch(configuration, client, logger)
         orphanWatch = OrphanWatch(configuration, client, logger, clock: clock)
+        failover = configuration.settings.deliver.failsOver ? Failover(configuration, logger, clock: clock) : nil
         actionsTopic = configuration.outputs.actions
         apply(destinations)
         watch?.start(client, topic: configuration.outputs.erased)
@@ -152,13 +157,16 @@ package final class DeliveryService: Sendable {
             logger.notice(.noDestinations, "there are no destinations: add one to the configuration, and reload")
         }
         slots.withLock { [new] in $0 = new }
+        failover?.apply(destinations.map(\.destination))
         poll()
     }
 
     /// Starts the destinations that are not running, once their old threads have ended. Call it a few times a second.
     package func poll() {
-        let current = slots.withLock { $0 }
-        let queued = current.filter { $0.configured.destination.kind != .postgres || $0.running is RunningDestination }
+        let (current, isActive) = (slots.withLock { $0 }, failover?.role ?? .active == .active)
+        let queued = current.filter {
+            isActive && $0.configured.destination.kind != .postgres || $0.running is RunningDestination
+        }
         if watch?.setActiveDestinations(Set(queued.map(\.name))) == false { return }
         var next: [Slot] = []
         for var slot in current {
@@ -166,14 +174,22 @@ package final class DeliveryService: Sendable {
                 slot.configured.destination = edited
                 if slot.running != nil { slot.restart() }
             }
+            if !isActive { slot.restart() }
             if slot.isStopping, slot.running?.hasStopped == true { (slot.running, slot.isStopping) = (nil, false) }
             if slot.running == nil {
                 if slot.isRemoved { continue }
-                if TrustedClock.monotonic() >= slot.opensAt && orphanWatch.release(slot.name) { start(&slot) }
+                if isActive && TrustedClock.monotonic() >= slot.opensAt && orphanWatch.release(slot.name) {
+                    start(&slot)
+                }
             }
             next.append(slot)
         }
         slots.withLock { [next] in $0 = next }
+        wasActive.store(isActive, ordering: .relaxed)
+        guard isActive else {
+            if orphanWatch.releaseAll() && next.allSatisfy({ $0.running == nil }) { failover?.noteIdle() }
+            return
+        }
         // An orphan takes its arms' actions up to the time at which its feed first starts. By then, each destination
         // that has taken an arm over must have started too, or an action would fall between the two.
         guard hasStartingOffsets && !next.contains(where: \.isStopping) else { return }
@@ -228,6 +244,10 @@ package final class DeliveryService: Sendable {
                     },
                     hold: { holds?.hold ?? .free },
                     maySend: { [versions] in hasSecrets && versions.isCurrent(destination) },
+                    marker: SenderMarker(of: slot.name, in: startedWith.outputs.versions, client),
+                    allowsRequest: { [failover] in
+                        failover?.allowsRequest(of: destination.name, isRepeatable: $0) != false
+                    },
                     report: { [orphanWatch] event in
                         if case .unknownDestination(let name) = event { orphanWatch.expectActions(for: name, log) }
                         log.record(event)
@@ -248,22 +268,27 @@ package final class DeliveryService: Sendable {
     }
 
     /// Whether no destination waits to be started or replaced.
-    var isSettled: Bool { slots.withLock { $0.allSatisfy { $0.running != nil && !$0.isStopping } } }
+    var isSettled: Bool {
+        let isStandby = failover?.role == .standby
+        return slots.withLock { $0.allSatisfy { ($0.running == nil) == isStandby && !$0.isStopping } }
+    }
 
-    /// Whether every destination with an open queue has stored its starting offsets.
+    /// Whether every destination with an open queue has stored its starting offsets. A standby needs none.
     var hasStartingOffsets: Bool {
-        slots.withLock { $0 }.allSatisfy {
+        if let failover, !wasActive.load(ordering: .relaxed) { return failover.role == .standby }
+        return slots.withLock { $0 }.allSatisfy {
             $0.isRemoved || !($0.running is RunningDestination) || $0.running?.status.lag != nil
         }
     }
 
     var statuses: [DestinationStatus] {
         let now = clock.now()
-        let erasureProblem = watch?.known.problem
+        let (erasureProblem, failoverProblem) = (watch?.known.problem, failover?.problem)
+        let usualState = isActive == false ? DestinationStatus.standby : "ok"
         return slots.withLock { $0 }.filter { !$0.isRemoved }.map { slot in
             var running = slot.running?.status
             let problems: [String?] = [
-                slot.configured.missingSecret?.text, slot.openingProblem, running?.queueProblem,
+                slot.configured.missingSecret?.text, failoverProblem, slot.openingProblem, running?.queueProblem,
                 running?.readingProblem,
                 slot.running is RunningTable ? nil : erasureProblem, running?.lookupProblem,
             ]
@@ -272,33 +297,48 @@ package final class DeliveryService: Sendable {
             let destination = slot.configured.destination
             return DestinationStatus(
                 name: slot.name, kind: destination.kind.name,
-                state: problem != nil ? "stalled" : running?.pause?.name ?? "ok",
+                state: problem != nil ? "stalled" : running?.pause?.name ?? usualState,
                 reason: problem ?? running?.pause?.reason ?? running?.retryReason, counts: running?.counts,
                 lag: running?.lag,
                 oldestSeconds: running?.oldestQueuedAt.map { max(0, now - $0) / 1_000 },
                 fill: running.map { destination.fill($0.counts) } ?? 0, queueLimit: destination.queueLimit,
                 lostAt: running?.lostAt, responses: slot.log.responses, actions: running?.deliveredActions ?? [],
-                missingSecret: slot.configured.missingSecret)
+                missingSecret: slot.configured.missingSecret,
+                omissions: running.map { omissions(of: destination, $0) } ?? [])
         }
     }
 
-    var orphans: [OrphanedMessages] {
-        QueueFolder.orphans(in: folder, configured: slots.withLock { $0 }.filter { !$0.isRemoved }.map(\.name))
+    private func omissions(of destination: Destination, _ status: RunningDestination.Status) -> [HealthProblem] {
+        let path = DeliveryQueue.path(of: destination.name, in: folder)
+        return [
+            status.gapAt.map { HealthProblem(gapOf: destination, at: $0, queue: failover == nil ? path : nil) },
+            status.syncLostAt.map { _ in HealthProblem(unfinishedSyncOf: destination.name) },
+        ].compactMap(\.self)
     }
 
-    var statusJSON: String { DestinationStatus.json(statuses, orphans: orphans) }
+    /// Whether this is the active one of several senders. Nil without failover.
+    var isActive: Bool? { failover.map { $0.role == .active } }
+
+    /// A standby's queues are out of date.
+    var orphans: [OrphanedMessages] {
+        if isActive == false { return [] }
+        return QueueFolder.orphans(in: folder, configured: slots.withLock { $0 }.filter { !$0.isRemoved }.map(\.name))
+    }
+
+    var statusJSON: String { DestinationStatus.json(statuses, orphans: orphans, isActive: isActive) }
 
     var endpoints: DeliveryEndpoints {
         DeliveryEndpoints(
-            statuses: statuses, hasStartingOffsets: hasStartingOffsets, orphans: orphans, clockProblems: clock.problems)
+            statuses: statuses, hasStartingOffsets: hasStartingOffsets, orphans: orphans, clockProblems: clock.problems,
+            isActive: isActive)
     }
 
     package func post(on board: StatusBoard) {
-        board.post(.sender, destinations: { self.statusJSON }, status: { .init(problems: self.endpoints.problems) })
+        board.post(.sender, destinations: { self.statusJSON }, status: { self.endpoints.status })
     }
 
-    /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It does not wait for
-    /// the brokers.
+    /// Stops the destinations and waits until the outcomes of all in-flight requests are stored. It waits for
+    /// the brokers only briefly, and only to hand over to another sender.
     package func stop() {
         socketServer.withLock { $0 = nil }
         watch?.stop()
@@ -308,5 +348,6 @@ package final class DeliveryService: Sendable {
         for destination in running { destination.requestStop() }
         let (clock, deadline) = (TrustedClock(), TrustedClock.monotonic() + DeliveryService.stopTimeout)
         while !running.allSatisfy(\.hasStoppedSending) && TrustedClock.monotonic() < deadline { clock.sleep(20) }
+        failover?.stop()
     }
 }

@@ -3,11 +3,13 @@
 import Codec
 import Config
 import Delivery
+import Model
+import Reporting
 
 package struct DestinationStatus: Sendable {
     package var name: String
     package var kind: String
-    /// `ok`, `stalled`, or the name of a pause. `rfmd deliver status` also uses `stopped` and `unknown`.
+    /// `ok`, `standby`, `stalled`, or the name of a pause. `rfmd deliver status` also uses `stopped` and `unknown`.
     package var state: String
     package var reason: String?
     /// The queue's message counts, or nil if the queue cannot be read.
@@ -23,6 +25,10 @@ package struct DestinationStatus: Sendable {
     var responses: [String: Int64] = [:]
     package var actions: [DeliveredActions] = []
     var missingSecret: MissingSecret?
+    /// What the receiver may never get, because an earlier sender's work was not continued.
+    var omissions: [HealthProblem] = []
+
+    package static let standby = "standby"
 
     package var isFull: Bool { fill >= queueLimit }
 
@@ -32,9 +38,13 @@ package struct DestinationStatus: Sendable {
     }
 
     /// Describes the state if it needs attention. Throttling is not a problem, because it ends on its own.
-    var problem: String? { ["ok", "throttled"].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "") }
+    var problem: String? {
+        ["ok", "throttled", Self.standby].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "")
+    }
 
-    package static func json(_ statuses: [DestinationStatus], orphans: [OrphanedMessages]) -> String {
+    package static func json(_ statuses: [DestinationStatus], orphans: [OrphanedMessages], isActive: Bool? = nil)
+        -> String
+    {
         let objects = statuses.map { status in
             let counts = QueueCounts.all.map { "\"\($0.name)\":\(status.counts?[keyPath: $0.count] ?? 0)" }
             let actions = status.actions.map {
@@ -52,12 +62,44 @@ package struct DestinationStatus: Sendable {
                 """
         }
         let orphaned = orphans.map(\.json).joined(separator: ",")
-        return "{\"destinations\":[\(objects.joined(separator: ","))],\"orphaned\":[\(orphaned)]}"
+        let role = isActive.map { ",\"is_active\":\($0)" } ?? ""
+        return "{\"destinations\":[\(objects.joined(separator: ","))],\"orphaned\":[\(orphaned)]\(role)}"
     }
 }
 
 extension DestinationStatus {
     package init(name: String, kind: String, state: String, queueLimit: Int) {
         (self.name, self.kind, self.state, self.queueLimit) = (name, kind, state, queueLimit)
+    }
+}
+
+extension HealthProblem {
+    /// `queue` is the queue's path, if deleting that file makes the destination begin again.
+    init(gapOf destination: Destination, at time: Int64, queue: String?) {
+        let name = destination.name
+        let text =
+            "the destination '\(name)' may lack events from before \(CivilTime.text(time)), because an earlier sender "
+            + "had it, and this one began without that sender's queue"
+        let select = "send those that it lacks with 'rfmd deliver retry \(name) --since TIME'"
+        var ways: [String] = []
+        if destination.startsAtEarliest {
+            ways.append("they are in doubt now, so \(select)")
+        } else if let queue {
+            let result = destination.kind.traits.deduplicatesEvents ? "" : ", and then \(select)"
+            ways.append(
+                "to send them, stop the sender, delete \(queue)*, and start it with 'start: earliest' for '\(name)'\(result)"
+            )
+        }
+        if !destination.kind.isChat && !destination.kind.traits.messagesCustomers {
+            ways.append("to send only each customer's present state, run 'rfmd deliver sync \(name)'")
+        }
+        ways.append("to do without them, run 'rfmd deliver retry \(name)'")
+        self.init(.messagesMissed, text, remedy: ways.joined(separator: "; "))
+    }
+
+    init(unfinishedSyncOf name: String) {
+        let text = "the sync of the destination '\(name)' was unfinished when another sender took over"
+        self.init(
+            .messagesMissed, text, remedy: "run 'rfmd deliver sync \(name)' again, on the active sender's machine")
     }
 }

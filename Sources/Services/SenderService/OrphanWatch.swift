@@ -58,6 +58,12 @@ final class OrphanWatch: Sendable {
         return !thread.isRunning
     }
 
+    /// Asks all feeds to stop, and returns whether they have.
+    func releaseAll() -> Bool {
+        running.withLock { $0 = [:] }
+        return threads.withLock { Array($0.keys) }.map(release).allSatisfy(\.self)
+    }
+
     func stop() { for thread in threads.withLock({ $0.values }) { thread.requestStop() } }
 
     /// Creates the queue of a destination that an action names, unless it has one. That queue reads the actions topic

@@ -69,6 +69,7 @@ package struct ProfileSync {
             (queued, skipped) = (queued + entries.count, 0)
             entries.removeAll(keepingCapacity: true)
         }
+        try queue.explainingFailure { () throws(DatabaseFailure) in try queue.endSync() }
         return (queued, customers - queued)
     }
 

@@ -53,7 +53,7 @@ package final class SenderProcess {
             return fail("deliver.listen: cannot listen on \(settings.listen.value): \(error.text)")
         }
         service.post(on: host.board)
-        let link = GroupLink(.sender, configuration, on: host) { ServiceStatus(problems: service.endpoints.problems) }
+        let link = GroupLink(.sender, configuration, on: host) { service.endpoints.status }
         serve(service, at: server.address)
         notifier.stopping()
         service.stop()
@@ -80,7 +80,7 @@ package final class SenderProcess {
             if now < nextNotifyAt { continue }
             nextNotifyAt = now + 1_000
             notifier.watchdog()
-            notifier.status(SenderProcess.statusLine(service.statuses))
+            notifier.status((service.isActive == false ? "standing by; " : "") + Self.statusLine(service.statuses))
         }
     }
 

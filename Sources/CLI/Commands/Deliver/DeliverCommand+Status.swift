@@ -19,13 +19,15 @@ import Threads
 extension DeliverCommand {
     func status() throws(TextFailure) {
         let folder = try QueueFolder(configuration)
-        let isRunning = SenderLock.isHeld(in: folder.path)
+        let (isRunning, isActive) = (SenderLock.isHeld(in: folder.path), isSenderActive)
         var statuses = configuration.settings.destinations.map { settings in
             var destination = Destination(name: settings.name.value, kind: settings.kind)
             destination.contact = settings.contact(socket: configuration.settings.cockpit.socket.value)
             var status = DestinationStatus(
                 name: settings.name.value, kind: settings.kind.name, state: isRunning ? "unknown" : "stopped",
                 queueLimit: settings.queueLimit ?? destination.queueLimit)
+            // A standby's queues are out of date.
+            if isActive == false { return status }
             do throws(TextFailure) { try addCounts(to: &status, from: folder) } catch {
                 (status.state, status.reason) = ("stalled", error.text)
             }
@@ -33,9 +35,9 @@ extension DeliverCommand {
             return status
         }
         if isRunning { addSenderStates(to: &statuses) }
-        let orphans = QueueFolder.orphans(in: folder.path, configured: names)
+        let orphans = isActive == false ? [] : QueueFolder.orphans(in: folder.path, configured: names)
         if invocation.flags.contains("json") {
-            return printOut(DestinationStatus.json(statuses, orphans: orphans) + "\n")
+            return printOut(DestinationStatus.json(statuses, orphans: orphans, isActive: isActive) + "\n")
         }
         let orphanLines = orphans.map { "\($0.destination): \($0.text)\n" }.joined()
         guard !statuses.isEmpty else {
@@ -61,6 +63,9 @@ extension DeliverCommand {
             }
         }
         printOut(orphanLines)
+        let health = try? StatusBoard(hasAllServices: false).status(
+            of: .sender, at: configuration.settings.deliver.listen)
+        for problem in health?.problems ?? [] where problem.kind == .messagesMissed { printOut(problem.line + "\n") }
         if let orphan = orphans.first {
             step("list the messages that wait for it", "list", orphan.destination).show()
         } else if let gone = statuses.first(where: { $0.state == "gone" }) {

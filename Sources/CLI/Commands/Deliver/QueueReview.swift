@@ -151,6 +151,9 @@ struct QueueReview {
                 }
                 count = try queue.retry(selected, now: now)
                 try queue.resume(now: now)
+                guard numbers.isEmpty, try queue.value(of: .gapAt) != nil else { return }
+                try queue.set(.gapAt, to: nil)
+                printOut("The events that \(name) may have missed are no longer reported as a problem.\n")
             }
         }
         let messages = count.counted("message")

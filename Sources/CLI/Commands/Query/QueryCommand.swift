@@ -53,7 +53,7 @@ enum QueryCommand {
             let list = try NamedList(invocation, configuration)
             list.fill(&parameters)
             if invocation.flags.contains("deliver") {
-                try ResumeCommand.requireNoHold(configuration.settings)
+                try invocation.checkDelivery(configuration.settings)
                 listToDeliver = list
             }
         }

@@ -85,7 +85,7 @@ struct ReportCommand {
     private func fromCockpit() throws -> (CockpitClient.Response, ReportSettings) {
         let configuration = try invocation.configuration(usesTopics: false)
         let request = try request(configuration.settings.cockpit.report)
-        if isDelivering { try ResumeCommand.requireNoHold(configuration.settings) }
+        if isDelivering { try invocation.checkDelivery(configuration.settings) }
         let response = try CockpitClient(configuration).send(request)
         return (response, configuration.settings.cockpit.report)
     }

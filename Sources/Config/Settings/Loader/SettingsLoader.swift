@@ -137,7 +137,7 @@ package enum SettingsLoader {
         settings.emitFrom = emitFrom(&root)
         let group = group(&root, writesProfiles: settings.outputs.writesProfiles)
         // The embedded log has only one instance.
-        if settings.data == nil { settings.group = group }
+        if settings.data == nil { settings.group = group } else { settings.deliver.failsOver = false }
         root.finish(
             planned: ["tests"],
             advice: [

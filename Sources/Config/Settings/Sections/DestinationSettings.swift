@@ -7,6 +7,8 @@ package struct DeliverSettings: Sendable {
     package var listen = Located("127.0.0.1:9471", location: FileLocation(line: 1, column: 1), key: "deliver.listen")
     /// The cockpit URL to link to from chat digests. A digest is a message that summarises several events.
     package var cockpitURL: Located<String>?
+    /// Whether the senders keep their positions in Kafka, and elect one of them. It is false on the embedded log.
+    package var failsOver = false
 }
 
 /// An entry in `destinations`. A setting is nil if its default applies.
@@ -62,6 +64,7 @@ extension SettingsLoader {
         guard var section = root.section("deliver") else { return deliver }
         deliver.folder = section.nonEmpty("folder") ?? deliver.folder
         deliver.listen = section.nonEmpty("listen") ?? deliver.listen
+        deliver.failsOver = section.flag("failover") ?? false
         deliver.cockpitURL = section.checked("cockpit_url") { url in
             url.wholeMatch(of: /https?:\/\/[^\s\/<>|][^\s<>|]*/) == nil
                 ? "expected the URL that users open to reach the cockpit, such as https://rfm.shop.example" : nil

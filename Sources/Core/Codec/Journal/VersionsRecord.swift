@@ -30,6 +30,8 @@ package struct VersionsRecord: Equatable, Sendable {
         case ruleSetNumber(Int, id: String)
         /// Says that a set of rules has given a rules version.
         case origin(version: Digest, set: Digest)
+        /// Says that a sender has had a queue for this destination.
+        case senderMarker(destination: String)
     }
 
     package enum FitMarker: String, Sendable {
@@ -115,7 +117,7 @@ package struct VersionsRecord: Equatable, Sendable {
     package var isLasting: Bool {
         switch key {
         case .rules, .fit, .fitMarker, .edit, .history, .complete, .pause, .undoneImport, .ruleSetNumber, .origin: true
-        case .restoreMarker, .profileMarker, .accessMarker, .shopID: false
+        case .restoreMarker, .profileMarker, .accessMarker, .shopID, .senderMarker: false
         }
     }
 
@@ -137,7 +139,7 @@ package struct VersionsRecord: Equatable, Sendable {
         case .pause:
             return pauseNumber ?? 0 > preferred.pauseNumber ?? 0 ? self : preferred
         case .fit, .fitMarker, .edit, .complete, .restoreMarker, .profileMarker, .accessMarker, .undoneImport, .shopID,
-            .ruleSetNumber, .origin:
+            .ruleSetNumber, .origin, .senderMarker:
             return preferred
         }
     }
@@ -157,6 +159,7 @@ extension VersionsRecord.Key {
         case .profileMarker(let shard): "profiles:\(group):\(shard)"
         case .accessMarker: "cockpit:\(group):access"
         case .undoneImport(let name): "undone:\(group):\(name)"
+        case .senderMarker(let destination): "sender:\(group):\(destination)"
         case .shopID: "shop:\(group):id"
         case .ruleSetNumber(let number, let id): "number:\(group):\(number)-\(id)"
         case .origin(let version, let set): "origin:\(group):\(version)/\(set)"
@@ -177,6 +180,7 @@ extension VersionsRecord.Key {
             case "undone" where isOfGroup: .undoneImport(name: Self.text(name))
             case "edit" where isOfGroup: Self.attempt(name).map(Self.edit)
             case "number" where isOfGroup: Self.attempt(name).map(Self.ruleSetNumber)
+            case "sender" where isOfGroup: .senderMarker(destination: Self.text(name))
             case "origin" where isOfGroup: Self.originKey(name)
             case "profiles" where isOfGroup: Int32(Self.text(name)).map(Self.profileMarker)
             case "cockpit" where isOfGroup && Self.text(name) == "access": .accessMarker

@@ -130,19 +130,32 @@ extension Database {
     }
 
     /// Records the action or the withdrawal in the message that was just inserted.
-    func remember(_ action: OutputEvent.Action, mayHaveArrived: Bool) throws(DatabaseFailure) {
+    func remember(_ action: OutputEvent.Action, of entry: DeliveryQueue.Entry) throws(DatabaseFailure) {
         guard let due = action.due else {
             return try run(
                 "UPDATE sent_actions SET withdrawal = last_insert_rowid() WHERE trial = ?", .text(action.trial))
         }
-        try run(
-            "INSERT INTO actions VALUES (last_insert_rowid(), ?, ?, ?, ?, ?, ?)", .text(action.trial),
-            .text(action.route.playbook), .text(due.phase), .text(action.route.arm), .number(due.expiresAt),
-            .number(mayHaveArrived ? 1 : 0))
+        let number = try self.number("SELECT last_insert_rowid()") ?? 0
+        try insert(actionOf: entry, number: number, expiresAt: due.expiresAt, requests: entry.mayHaveArrived ? 1 : 0)
         // Start the count at zero, so that an arm whose requests all fail shows as undelivered.
         try run(
             "INSERT OR IGNORE INTO delivered VALUES (?, ?, ?, 0, 0, 0)", .text(action.route.playbook), .text(due.phase),
             .text(action.route.arm))
+    }
+
+    /// Does nothing unless the entry is an action that the queue lacks.
+    func insert(actionOf entry: DeliveryQueue.Entry, number: Int64, expiresAt: Int64, requests: Int64)
+        throws(DatabaseFailure)
+    {
+        guard let action = entry.action, let due = action.due else { return }
+        let values: [Value] = [
+            .number(number), .text(action.trial), .text(action.route.playbook), .text(due.phase),
+            .text(action.route.arm),
+            .number(expiresAt), .number(requests),
+        ]
+        try run(
+            "INSERT OR IGNORE INTO actions VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", all: values + entry.originValues,
+            body: { _ in })
     }
 
     /// Forgets these actions, and deletes those that are still queued. `outcome` returns the count that each adds to.

@@ -92,8 +92,14 @@ package struct ContactLookup {
 }
 
 extension ContactLookup {
+    /// Throws unless the cockpit answers. It may be behind, because it then is on every machine.
+    package func checkCockpit() throws(TextFailure) {
+        let status = try post(Array(#"{"ids":["\#(Destination.sampleCustomer)"]}"#.utf8)).status
+        if status != 200 { throw TextFailure(text: "the cockpit responds with HTTP \(status), as while it is loading") }
+    }
+
     /// Returns nil if the destination does not use contact lookups.
-    init?(for destination: Destination) {
+    package init?(for destination: Destination) {
         guard let contact = destination.contact else { return nil }
         var options = WebClient.Options(maxResponseBytes: 1 << 26)
         (options.socket, options.timeoutMilliseconds) = (contact.socket, ContactLookup.timeout)

@@ -85,9 +85,10 @@ extension DeliveryQueue {
             "FROM orphan.sent_actions WHERE withdrawal IN (SELECT number FROM orphan.messages) OR trial IN (SELECT trial \(queued))"
         return """
             INSERT INTO main.messages SELECT number + \(shift), customer_hash, CASE WHEN state > 2 THEN state ELSE -1 END, 0,
-                attempts, queued_at, sends_event, updates_profile AND NOT sends_event, reason, id, type, customer, body
-                FROM orphan.messages;
-            INSERT INTO main.actions SELECT number + \(shift), trial, playbook, phase, arm, expires_at, requests \(queued);
+                attempts, queued_at, sends_event, updates_profile AND NOT sends_event, reason, id, type, customer, body,
+                topic, partition, record FROM orphan.messages;
+            INSERT INTO main.actions SELECT number + \(shift), trial, playbook, phase, arm, expires_at, requests,
+                topic, partition, record \(queued);
             REPLACE INTO main.sent_actions
                 SELECT trial, customer, queued_at, expires_at, attribute, contact, withdrawal + \(shift) \(sent);
             DELETE \(sent);

@@ -50,7 +50,8 @@ extension DeliveryQueue {
             try database.run(
                 """
                 INSERT INTO messages SELECT NULL, customer_hash, -1, 0, 0, ?,
-                    sends_event, updates_profile AND NOT sends_event, NULL, id, type, customer, body FROM messages WHERE number = ?
+                    sends_event, updates_profile AND NOT sends_event, NULL, id, type, customer, body, topic, partition, record
+                FROM messages WHERE number = ?
                 """, .number(now), .number(number))
             try database.run("UPDATE actions SET number = last_insert_rowid() WHERE number = ?", .number(number))
             try database.run(

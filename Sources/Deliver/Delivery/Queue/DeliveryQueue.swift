@@ -17,6 +17,10 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         /// automated campaign) to contact a customer. A withdrawal without `sendsEvent` cancels its action, and is
         /// never queued itself.
         var action: OutputEvent.Action?
+        /// Where the event's record is. A sync's profile has none.
+        var origin: (partition: TopicPartition, offset: Int64)?
+        /// When the message counts as queued, if that is not now.
+        var queuedAt: Int64?
         var isInDoubt = false
         /// Whether a receiver that deduplicates may have got the message before the queue was restored.
         var mayHaveArrived = false
@@ -25,6 +29,11 @@ package final class DeliveryQueue: StatementRunner, Sendable {
             (message, type, customer) = (Message(number: 0, id: event.id, body: body), event.type, event.customer ?? "")
             (message.sendsEvent, message.updatesProfile) = (sendsEvent, updatesProfile)
             action = event.action
+        }
+
+        var originValues: [Database.Value] {
+            guard let (partition, offset) = origin else { return [.none, .none, .none] }
+            return [.text(partition.topic), .number(Int64(partition.partition)), .number(offset)]
         }
 
         /// Messages with the same hash are sent in order. Each playbook's actions are ordered separately, so that a
@@ -86,7 +95,7 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         try database.execute(
             "PRAGMA journal_size_limit = 67108864; PRAGMA wal_autocheckpoint = 2048; PRAGMA secure_delete = FAST")
         if overwritesDeleted { try database.execute("PRAGMA secure_delete = ON") }
-        let steps = [schema, actionSchema, sentActionSchema + ownerSchema, inboxSchema]
+        let steps = [schema, actionSchema, sentActionSchema + ownerSchema, inboxSchema, originSchema]
         for (version, step) in zip(Int64(1)..., steps) {
             try database.prepareSchema(step, version: version, newest: Int64(steps.count), purpose: "queued messages")
         }
@@ -146,8 +155,15 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         try writing { database, _ throws(DatabaseFailure) in
             try database.store(offsets.filter { !knownTopics.contains($0.key.topic) }, in: "offsets")
             try database.store(offsets, in: "synced_offsets")
-            try database.run("REPLACE INTO facts VALUES (?, ?)", .text(Fact.syncedAt.rawValue), .number(now))
+            for fact in [Fact.syncedAt, .syncingSince] {
+                try database.run("REPLACE INTO facts VALUES (?, ?)", .text(fact.rawValue), .number(now))
+            }
         }
+    }
+
+    /// Records that all profiles of a sync are queued. The receiver then lacks no customer's state.
+    package func endSync() throws(DatabaseFailure) {
+        for fact in [Fact.syncLostAt, .gapAt, .syncingSince] { try set(fact, to: nil) }
     }
 
     /// Resets the synced offset of a partition that has been replaced.
@@ -173,15 +189,12 @@ package final class DeliveryQueue: StatementRunner, Sendable {
             var queuedCount = 0
             for entry in entries {
                 if let action = entry.action, try !database.admit(entry, action) { continue }
-                let (message, customerHash) = (entry.message, entry.customerHash)
                 let state: MessageState = entry.isInDoubt ? .inDoubt : .new
-                try database.run(
-                    "INSERT INTO messages VALUES (NULL, ?, ?, 0, 0, ?, ?, ?, ?, ?, ?, ?, ?)", .number(customerHash),
-                    .number(state.rawValue), .number(now), .number(message.sendsEvent ? 1 : 0),
-                    .number(message.updatesProfile ? 1 : 0), entry.isInDoubt ? .text(Self.restoredReason) : .none,
-                    .text(message.id), .text(entry.type), .text(entry.customer), .bytes(message.body))
+                try database.insert(
+                    entry, state: state, queuedAt: entry.queuedAt ?? now,
+                    reason: entry.isInDoubt ? Self.restoredReason : nil)
                 counts[state] += 1
-                if let action = entry.action { try database.remember(action, mayHaveArrived: entry.mayHaveArrived) }
+                if let action = entry.action { try database.remember(action, of: entry) }
                 queuedCount += 1
             }
             try database.store(offsets, in: "offsets")
@@ -245,6 +258,15 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         case inDoubtUntil = "in_doubt_until"
         /// The same for a receiver that deduplicates, which gets those records again.
         case repeatsUntil = "repeats_until"
+        /// When this queue began, although an earlier sender had had another. Nil once an operator has dealt with that.
+        case gapAt = "gap_at"
+        /// When the destination's marker was written to `rfm.versions`.
+        case markedAt = "marked_at"
+        /// When a sync began that has not queued all profiles yet, and when a takeover dropped an unfinished one.
+        case syncingSince = "syncing_since"
+        case syncLostAt = "sync_lost_at"
+        /// These two are no times: the random identity under which the file commits its position, and how often it has.
+        case writer, commits
     }
 
     package func value(of fact: Fact) throws(DatabaseFailure) -> Int64? {
@@ -274,7 +296,27 @@ extension Database {
         }
     }
 
-    fileprivate func counts() throws(DatabaseFailure) -> QueueCounts {
+    /// Without a `number`, the message gets the next one.
+    func insert(
+        _ entry: DeliveryQueue.Entry, number: Int64? = nil, state: MessageState, queuedAt: Int64, reason: String?
+    )
+        throws(DatabaseFailure)
+    {
+        let message = entry.message
+        let values: [Value] = [
+            number.map { .number($0) } ?? .none, .number(entry.customerHash), .number(state.rawValue),
+            .number(queuedAt),
+            .number(message.sendsEvent ? 1 : 0), .number(message.updatesProfile ? 1 : 0),
+            reason.map { .text($0) } ?? .none, .text(message.id), .text(entry.type), .text(entry.customer),
+            .bytes(message.body),
+        ]
+        try run(
+            "INSERT INTO messages VALUES (?, ?, ?, 0, 0, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+            all: values + entry.originValues,
+            body: { _ in })
+    }
+
+    func counts() throws(DatabaseFailure) -> QueueCounts {
         var counts = QueueCounts()
         try run("SELECT \(DeliveryQueue.countColumns) FROM counts") { row in
             for (column, field) in QueueCounts.all.enumerated() {

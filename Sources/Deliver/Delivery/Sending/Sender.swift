@@ -33,6 +33,8 @@ final class Sender {
     /// Returns the time up to which the actions topic has been read.
     private let actionsReadAt: () -> Int64?
     private let readHold: () -> HoldState
+    /// Returns whether a request may start now. With failover, that needs a commit of the queue's position.
+    var allowsRequest: (_ isRepeatable: Bool) -> Bool = { _ in true }
     private var hold = HoldState.unknown
     /// When this sender saw a restore's hold end.
     private var holdEndedAt: Int64?
@@ -71,6 +73,8 @@ final class Sender {
     private static let bufferSize = 256
     /// The maximum time before an outcome is stored, in ms.
     static let storeInterval: Int64 = 50
+    /// For how long a step goes on starting requests, in ms.
+    private static let startInterval: Int64 = 10
     /// The maximum time between polls of the queue, in ms.
     private static let idleInterval: Int64 = 250
     /// The maximum number of events in one digest.
@@ -121,7 +125,9 @@ final class Sender {
         try applyErasures()
         try updateHold()
         var wait = pace.wait(inFlight: requestCount, now: now())
-        while wait == 0 {
+        // With failover, a start may wait for a commit, and the requests in flight advance only in `collect`.
+        let end = now() + Sender.startInterval
+        while wait == 0 && now() < end {
             guard try startRequest() else {
                 wait = nil
                 break
@@ -302,10 +308,24 @@ final class Sender {
         // limit. The time is an estimate, because storing takes time too.
         if pace.spacing >= 100 { try queue.set(.notBefore, to: now() + Int64(pace.spacing)) }
         let claims = isRepeatable ? waiting : try queue.markSending(waiting)
+        guard allowsRequest(isRepeatable) else {
+            try putBack(claims)
+            return false
+        }
         start(request)
         flights[lastTag] = Flight(
             claims: claims, isProbe: pace.pause != nil, acceptedTag: rejections.acceptedTag, contacts: contacts)
         return true
+    }
+
+    /// Undoes the preparation of a request that has not started.
+    private func putBack(_ claims: [Claim]) throws(DatabaseFailure) {
+        try queue.forgetRequest(with: claims)
+        try queue.releaseInboxes(of: claims)
+        let reason = "it waits until the sender's position has been committed"
+        outcomes += claims.map { ($0, .later(due: 1, attempts: $0.attempts, reason: reason)) }
+        try store()
+        emptyBuffer()
     }
 
     private func start(_ request: WebPool.Request) {

@@ -57,8 +57,9 @@ package struct GroupHealth: Equatable, Sendable {
         daemons.filter { time.ofAnyService - $0.time.ofAnyService < milliseconds }
     }
 
-    /// Returns `ready`, `not_ready`, `stopped`, `failed` or `silent`.
+    /// Returns `ready`, `not_ready`, `standby`, `stopped`, `failed` or `silent`.
     package func condition(of member: InstanceReport) -> String {
+        if member.isRunning(at: time) && member.status.role == .standby { return "standby" }
         if member.isRunning(at: time) { return member.status.daemon.failedChecks.isEmpty ? "ready" : "not_ready" }
         return member.state == .running ? "silent" : member.state.rawValue
     }

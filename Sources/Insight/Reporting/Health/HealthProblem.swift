@@ -32,6 +32,7 @@ package struct HealthProblem: Equatable, Sendable {
         case backupOverdue = "backup_overdue"
         case backupOfOtherShop = "backup_of_other_shop"
         case destinationPaused = "destination_paused"
+        case messagesMissed = "messages_missed"
         case messagesOrphaned = "messages_orphaned"
         case actionsPaused = "actions_paused"
         case reloadRejected = "reload_rejected"

@@ -5,6 +5,8 @@ import Intake
 import Model
 
 package struct ServiceStatus: Equatable, Sendable {
+    package enum SenderRole: String, Sendable { case active, standby }
+
     package var problems: [HealthProblem]
     /// Only the daemon has these figures.
     package var daemon = DaemonReport()
@@ -14,6 +16,8 @@ package struct ServiceStatus: Equatable, Sendable {
     package var refusals: [SourcesReport.Refusal] = []
     /// The receiver's sentences about webhooks to paths that no route has.
     package var unknownPaths: [String] = []
+    /// Nil unless this is a sender with failover, and its group has elected one.
+    package var role: SenderRole?
     /// What the service knows of its group. It is no part of the service's own report.
     package var group: GroupHealth?
 
@@ -36,6 +40,7 @@ package struct ServiceStatus: Equatable, Sendable {
                 json.number("count", refusal.count)
             }
             json.strings("unknown_paths", unknownPaths)
+            if let role { json.string("role", role.rawValue) }
             if let group { json.object("group") { group.encode(to: json) } }
             if pulls.isEmpty { return }
             json.objects("pulls", pulls) { pull in
@@ -62,6 +67,7 @@ package struct ServiceStatus: Equatable, Sendable {
         }
         daemon = DaemonReport(figures)
         sources = root.member("sources").map(SourcesReport.init)
+        role = root.string("role").flatMap(SenderRole.init)
         group = root.member("group").map(GroupHealth.init)
         refusals = root.elements("refusals").map {
             .init(topic: $0.string("topic") ?? "", reason: $0.string("reason") ?? "", count: $0.whole("count") ?? 0)

@@ -19,6 +19,9 @@ package struct ShopHealth: Sendable {
     /// The shards of all daemons.
     package let shards: [Int32: DaemonReport.Shard]
     package let areDaemonsReady: Bool
+    /// Whether this machine's cockpit only serves a standby sender, and so leaves alerts, lists and reports to the active
+    /// sender's cockpit. That is not so if the group's health shows that the active sender has none.
+    package let isCockpitStandby: Bool
     package private(set) var problems: [HealthProblem]
     package private(set) var sources: SourcesReport?
     package let unknownPaths: [String]
@@ -45,6 +48,8 @@ package struct ShopHealth: Sendable {
         let daemons = [local[.daemon]].compactMap(\.self) + remoteDaemons.map(\.status)
         let all = nearby + remote.map(\.status)
         self.group = group
+        isCockpitStandby =
+            group?.hasActivePairElsewhere(ownSender: local[.sender]) ?? (local[.sender]?.role == .standby)
         self.daemon = daemons.first.map { .success($0.daemon) } ?? daemon.map(\.daemon)
         if local[.daemon] == nil { address = remoteDaemons.first?.instance ?? "" }
         areDaemonsReady = !daemons.isEmpty && daemons.allSatisfy(\.daemon.failedChecks.isEmpty)
@@ -106,5 +111,15 @@ package struct ShopHealth: Sendable {
         }
         guard let sources else { return json.string("sources", nil) }
         json.object("sources") { sources.write(to: json, now: now) }
+    }
+}
+
+extension GroupHealth {
+    /// Whether the viewer has a sender, even a stopped one, but the active sender runs elsewhere and has a cockpit.
+    fileprivate func hasActivePairElsewhere(ownSender: ServiceStatus?) -> Bool {
+        let hasSender = ownSender != nil || members.contains { $0.service == .sender && $0.instance == viewer }
+        let active = running.filter { $0.status.role == .active && $0.instance != viewer }.map(\.instance)
+        return hasSender && ownSender?.role != .active
+            && running.contains { $0.service == .cockpit && active.contains($0.instance) }
     }
 }

@@ -121,6 +121,11 @@ package struct KafkaRequirements {
             commands.append("# rfmd deliver reads the destinations' events")
             add(["Read"], "topic", Set(delivered).sorted())
         }
+        if configuration.settings.deliver.failsOver {
+            commands.append("# the senders elect one of them, which continues from the positions of the last")
+            add(["Read"], "topic", [outputs.deliveries])
+            add(["Read"], "group", [kafka.senderGroup])
+        }
         return commands
     }
 

@@ -92,11 +92,15 @@ package struct ConfigurationDraft {
             "", "kafka:", "  bootstrap: \(YAMLText.quoted(brokers))",
             "  # properties: { security.protocol: ssl }   # TLS and passwords: docs/operate/secure.md",
         ]
+        if let name { lines.append("  group: \(YAMLText.quoted("\(name).rfmd"))") }
+        lines += [
+            "", "# Any service can learn every customer's tier from the topic of profiles (docs/events/subscribe.md).",
+            "outputs:", "  profiles: true",
+        ]
         if let name {
             lines += [
-                "  group: \(YAMLText.quoted("\(name).rfmd"))",
-                "", "# The group and this prefix of rfmd's topics keep the installation apart from others.",
-                "outputs:", "  prefix: \(YAMLText.quoted(name))",
+                "  # The group and this prefix of rfmd's topics keep the installation apart from others.",
+                "  prefix: \(YAMLText.quoted(name))",
             ]
         }
         if let registry {
@@ -139,6 +143,11 @@ package struct ConfigurationDraft {
             "services: [daemon]",
         ]
         lines += [
+            "", "# Any number of senders may run, and one takes over from another (docs/operate/failover.md).",
+            "deliver:", "  failover: true",
+        ]
+        if let state { lines.append("  folder: \(YAMLText.quoted(state.deliver))") }
+        lines += [
             "", "# Copies of the snapshots let any instance take over any shard (docs/operate/failover.md).",
             "snapshots:", "  in_kafka: true",
         ]
@@ -147,7 +156,6 @@ package struct ConfigurationDraft {
                 "  # These paths suit an ordinary user. For the service, run 'rfmd init \(ShopSearch.systemPath)' instead.",
                 "  folder: \(YAMLText.quoted(state.snapshots))",
                 "cockpit:", "  folder: \(YAMLText.quoted(state.cockpit))", "  socket: \(YAMLText.quoted(state.socket))",
-                "deliver:", "  folder: \(YAMLText.quoted(state.deliver))",
             ]
         } else {
             lines += [

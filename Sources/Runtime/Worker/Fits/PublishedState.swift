@@ -35,7 +35,7 @@ package struct PublishedState: Sendable, Equatable {
             undoneImports.append(undone)
             fits.discard(publishedIn: undone.period)
         case .ruleSetNumber, .origin: ruleSets.add(record)
-        case .rules, .history, .complete, .profileMarker, .accessMarker, .shopID: break
+        case .rules, .history, .complete, .profileMarker, .accessMarker, .shopID, .senderMarker: break
         }
     }
 

@@ -25,7 +25,9 @@ package struct CopiedRecord: Equatable, Sendable {
 
 extension TransactionSink {
     /// Writes the records in one transaction. It tries again by itself, so the outcome is never `.retry`.
-    package func commit(records: [(TopicPartition, CopiedRecord)]) throws(TransportFailure) -> CommitOutcome {
+    package func commit(records: [(TopicPartition, CopiedRecord)], _ inputs: InputOffsets = .none)
+        throws(TransportFailure) -> CommitOutcome
+    {
         while true {
             let writer = MessageWriter(self)
             for (target, record) in records {
@@ -33,7 +35,7 @@ extension TransactionSink {
                     topic: writer.topicIndex(target.topic), partition: target.partition, key: record.key,
                     value: record.value, headers: writer.addHeaders(record.headers), timestamp: record.timestamp)
             }
-            let outcome = try writer.commit(.none)
+            let outcome = try writer.commit(inputs)
             if outcome != .retry { return outcome }
         }
     }

@@ -36,6 +36,8 @@ package struct OutputTopics: Sendable {
     package var snapshots = "rfm.snapshots"
     /// The compacted topic in which each service reports its health to the others.
     package var health = "rfm.health"
+    /// The compacted topic to which the active sender commits each destination's position.
+    package var deliveries = "rfm.deliveries"
     package var deadLetters: String
     package var journal: String
     package var versions: String
@@ -86,16 +88,15 @@ package struct OutputTopics: Sendable {
     package func allOutputs(ladders: [LadderSource], using optional: OptionalOutputs, hasIntake: Bool) -> [(
         key: String, topic: String
     )] {
-        eventOutputs(ladders: ladders, using: optional) + [
-            ("dead_letters", deadLetters), ("journal", journal), ("versions", versions),
+        let needed: [(OptionalOutputs, key: String, topic: String)] = [
+            ([.identity, .erasure], "requests", requests), (.identity, "relay", relay), (.erasure, "erased", erased),
+            (.profiles, "profiles", profiles), (.snapshots, "snapshots", snapshots), (.health, "health", health),
+            (.deliveries, "deliveries", deliveries),
         ]
-            + (hasIntake ? [("events", events), ("intake", intake)] : [])
-            + (optional.isDisjoint(with: [.identity, .erasure]) ? [] : [("requests", requests)])
-            + (optional.contains(.identity) ? [("relay", relay)] : [])
-            + (optional.contains(.erasure) ? [("erased", erased)] : [])
-            + (optional.contains(.profiles) ? [("profiles", profiles)] : [])
-            + (optional.contains(.snapshots) ? [("snapshots", snapshots)] : [])
-            + (optional.contains(.health) ? [("health", health)] : [])
+        var outputs = eventOutputs(ladders: ladders, using: optional)
+        outputs += [("dead_letters", deadLetters), ("journal", journal), ("versions", versions)]
+        if hasIntake { outputs += [("events", events), ("intake", intake)] }
+        return outputs + needed.filter { !optional.isDisjoint(with: $0.0) }.map { ($0.key, $0.topic) }
     }
 
     /// Returns every partition that a batch from these shards may write to, given these ladders.
@@ -113,7 +114,7 @@ package struct OutputTopics: Sendable {
 /// The outputs that only some configurations need. Such an output still receives events for a short time after the
 /// rules that needed it have been removed.
 package struct OptionalOutputs: OptionSet, Sendable {
-    package let rawValue: UInt8
+    package let rawValue: UInt16
 
     package static let tags = OptionalOutputs(rawValue: 1)
     package static let actions = OptionalOutputs(rawValue: 2)
@@ -121,12 +122,13 @@ package struct OptionalOutputs: OptionSet, Sendable {
     package static let identity = OptionalOutputs(rawValue: 8)
     package static let erasure = OptionalOutputs(rawValue: 16)
     package static let profiles = OptionalOutputs(rawValue: 32)
-    /// Unlike the others, these two are no part of the rules.
+    /// Unlike the others, these three are no part of the rules.
     package static let snapshots = OptionalOutputs(rawValue: 64)
     package static let health = OptionalOutputs(rawValue: 128)
+    package static let deliveries = OptionalOutputs(rawValue: 256)
     package static let all = OptionalOutputs(rawValue: .max)
 
-    package init(rawValue: UInt8) { self.rawValue = rawValue }
+    package init(rawValue: UInt16) { self.rawValue = rawValue }
 
     package init(hasTags: Bool, hasPlaybooks: Bool, readsFeedback: Bool) {
         self = hasPlaybooks ? [.actions, .trials] : readsFeedback ? [.trials] : []
