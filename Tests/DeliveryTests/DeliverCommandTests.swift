@@ -152,7 +152,7 @@ import Worker
         #expect(try deliver("discard", "crm", "--all").outputText == "Discarded 0 messages for crm.\n")
         #expect(try deliver("discard", "crm", "--orphaned", "--dry-run").outputText.contains("Would discard 2"))
         #expect(try deliver("discard", "crm", "--orphaned").outputText == "Discarded 2 messages for crm.\n")
-        #expect(try reports(format: 4) == [false, false, false, false])
+        #expect(try reports(format: 5) == [false, false, false, false])
     }
 
     @Test func messagesMoveOnlyToADestinationThatCanTakeThem() throws {
@@ -270,7 +270,7 @@ import Worker
         let path = try Format2Queue.write("crm", in: folder, expiresAt: 9_000)
         let orphans = [try OrphanedMessages(of: "crm", at: path, now: 0)]
         var endpoints: DeliveryEndpoints {
-            DeliveryEndpoints(statuses: [status], hasStartingOffsets: true, orphans: orphans)
+            DeliveryEndpoints(statuses: [status], hasStartingOffsets: true, orphans: orphans, isActive: true)
         }
         #expect(endpoints.respond(HTTPRequest("/readyz")).status == 200)
         status.state = "failing"

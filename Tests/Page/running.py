@@ -66,6 +66,7 @@ def group() -> Answer:
         "instances": [
             member("rfmd-1", "daemon", "ready", 2, range(3)), member("rfmd-2", "daemon", "ready", 1, range(3, 6)),
             member("rfmd-1", "cockpit", "ready", 2, range(0)), member("office", "sender", "silent", 2, range(0)),
+            member("rfmd-2", "sender", "standby", 1, range(0)),
         ],
     }
 

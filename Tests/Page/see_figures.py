@@ -428,7 +428,7 @@ def own_group(place: Place) -> None:
     with Visit(place, state="group") as visit:
         visit.open("operations")
         said = " ".join(visit.text("main").split())
-        rows = ("rfmd-1 Daemon ready 0.8.0 2 0, 1, 2, intake", "office Sender silent")
+        rows = ("rfmd-1 Daemon ready 0.8.0 2 0, 1, 2, intake", "office Sender silent", "rfmd-2 Sender standby")
         for words in ("not running on any machine", "have different rules", *rows):
             expect(words in said, f"it does not say '{words}'")
         visit.picture("operations-group")

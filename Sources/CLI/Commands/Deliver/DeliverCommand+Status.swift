@@ -19,7 +19,8 @@ import Threads
 extension DeliverCommand {
     func status() throws(TextFailure) {
         let folder = try QueueFolder(configuration)
-        let (isRunning, isActive) = (SenderLock.isHeld(in: folder.path), isSenderActive)
+        let (isRunning, referral) = (SenderLock.isHeld(in: folder.path), referral)
+        let isActive = referral == nil ? isSenderActive : false
         var statuses = configuration.settings.destinations.map { settings in
             var destination = Destination(name: settings.name.value, kind: settings.kind)
             destination.contact = settings.contact(socket: configuration.settings.cockpit.socket.value)
@@ -66,7 +67,9 @@ extension DeliverCommand {
         let health = try? StatusBoard(hasAllServices: false).status(
             of: .sender, at: configuration.settings.deliver.listen)
         for problem in health?.problems ?? [] where problem.kind == .messagesMissed { printOut(problem.line + "\n") }
-        if let orphan = orphans.first {
+        if let referral {
+            printOut(referral + "\n")
+        } else if let orphan = orphans.first {
             step("list the messages that wait for it", "list", orphan.destination).show()
         } else if let gone = statuses.first(where: { $0.state == "gone" }) {
             step("resume the destination once its URL works again", "retry", gone.name).show()

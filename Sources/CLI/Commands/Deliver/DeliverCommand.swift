@@ -1,15 +1,13 @@
+// `rfmd deliver` checks its command line, and runs the sender or a subcommand. The sender is the process that passes
+// rfmd's events on to destinations: webhooks, chats and marketing systems.
 import Config
 import Delivery
 import Folders
 import Glibc
 import Hosting
-import Intake
 import Model
 import Options
 import Processes
-// `rfmd deliver` checks its command line, and runs the sender or a subcommand. The sender is the process that passes
-// rfmd's events on to destinations: webhooks, chats and marketing systems.
-import Reporting
 import SenderService
 import Settings
 import Setup
@@ -43,7 +41,7 @@ struct DeliverCommand {
         let command = DeliverCommand(invocation: invocation, configuration: configuration)
         let named = configuration.settings.destinations.first { $0.name.value == invocation.operands.dropFirst().first }
         if !["test", "status"].contains(subcommand) && named?.kind != .postgres {
-            try command.requireActiveSender(subcommand)
+            try command.requireActiveSender()
         }
         switch subcommand {
         case _ where named?.kind == .postgres:
@@ -78,35 +76,6 @@ struct DeliverCommand {
         if let option = given.subtracting(subcommand.options).min() {
             throw invocation.usageError("--\(option) does not apply to \(name)")
         }
-    }
-
-    /// With failover, only the active sender's queues count. A takeover replaces any other.
-    private func requireActiveSender(_ subcommand: String) throws(TextFailure) {
-        guard configuration.settings.deliver.failsOver else { return }
-        // A sender that has just been started needs a few seconds for the election.
-        let (board, deadline) = (StatusBoard(hasAllServices: false), TrustedClock.monotonic() + 15_000)
-        while isSenderActive == false && TrustedClock.monotonic() < deadline {
-            if (try? board.status(of: .sender, at: configuration.settings.deliver.listen))?.role != nil { break }
-            usleep(200_000)
-        }
-        if isSenderActive == false {
-            throw TextFailure(
-                text:
-                    "this machine's sender is not the active one: run this on that one's machine, which 'rfmd status' shows"
-            )
-        }
-        if ["list", "show"].contains(subcommand) || SenderLock.isHeld(in: configuration.settings.deliver.folder.value) {
-            return
-        }
-        printError("warning: this machine's sender is stopped, so this has no effect if another has taken over\n")
-    }
-
-    /// Nil unless a sender with failover responds on this machine.
-    var isSenderActive: Bool? {
-        guard configuration.settings.deliver.failsOver else { return nil }
-        var isActive: Bool?
-        configuration.readSenderStatus { isActive = $0.member("is_active").map { $0.asText == "true" } }
-        return isActive
     }
 
     var names: [String] { configuration.settings.destinations.map(\.name.value) }

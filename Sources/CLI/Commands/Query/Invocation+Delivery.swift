@@ -1,5 +1,5 @@
-import Config
 // Decides whether this machine may deliver a list or a report now.
+import Config
 import Daemon
 import Hosting
 import Model

@@ -47,7 +47,7 @@ struct StatusCommand {
     }
 
     /// Learns of the group from another service on this machine, or else from the brokers. Nil if neither works.
-    private static func groupHealth(_ configuration: Configuration, _ invocation: Invocation) -> ShopHealth? {
+    static func groupHealth(_ configuration: Configuration, _ invocation: Invocation) -> ShopHealth? {
         guard configuration.settings.group != nil else { return nil }
         let board = StatusBoard(hasAllServices: false)
         if case let health = board.health(configuration.settings), health.group != nil { return health }

@@ -1,5 +1,4 @@
 // The `data` key, which puts the topics into the embedded log, and the services' files next to it.
-import Glibc
 import TextIO
 
 extension SettingsLoader {
@@ -11,7 +10,7 @@ extension SettingsLoader {
         guard let written = root.nonEmpty("data") else { return nil }
         let folder = absolute(written, root.problems)
         // The file may have been moved away from its shop, with a link left in its place.
-        func hasLog(_ path: String) -> Bool { access("\(path)/log.db", F_OK) == 0 }
+        func hasLog(_ path: String) -> Bool { resolvedPath("\(path)/log.db") != nil }
         let besideLink = ConfigurationFiles.folder(of: root.problems.file) + written.value
         if !written.value.hasPrefix("/"), !hasLog(folder.value), hasLog(besideLink), let shop = resolvedPath(besideLink)
         {

@@ -115,10 +115,16 @@ package struct ShopHealth: Sendable {
 }
 
 extension GroupHealth {
+    /// The other instances whose senders are active, with the latest report first. One that has died reports no more.
+    package var otherActiveSenders: [String] {
+        running.filter { $0.status.role == .active && $0.instance != viewer }
+            .sorted { $0.time.ofAnyService > $1.time.ofAnyService }.map(\.instance)
+    }
+
     /// Whether the viewer has a sender, even a stopped one, but the active sender runs elsewhere and has a cockpit.
     fileprivate func hasActivePairElsewhere(ownSender: ServiceStatus?) -> Bool {
         let hasSender = ownSender != nil || members.contains { $0.service == .sender && $0.instance == viewer }
-        let active = running.filter { $0.status.role == .active && $0.instance != viewer }.map(\.instance)
+        let active = otherActiveSenders
         return hasSender && ownSender?.role != .active
             && running.contains { $0.service == .cockpit && active.contains($0.instance) }
     }

@@ -1,6 +1,3 @@
-import Config
-import Delivery
-import Feed
 // Decides whether this sender is the active one, and commits its queues' positions while it is
 // (docs/development/decisions/0112). It has a thread of its own, and any thread may call it.
 //
@@ -11,6 +8,9 @@ import Feed
 //
 // The invariant is that no request starts without a recent commit, which a successor's start makes impossible. So a
 // sender may stay `active` through an outage or a pause, and still never sends a stale queue.
+import Config
+import Delivery
+import Feed
 import Folders
 import Model
 import SQLite
@@ -197,10 +197,12 @@ final class Failover: Sendable {
             (state.problem, state.isIdle) = (nil, state.isIdle && role != .active)
             return exchange(&state.role, with: role)
         }
-        if former == role || role == .joining { return }
-        let text =
-            role == .active ? "this sender is now the active one" : "this sender stands by while another is active"
-        setting.logger.notice(role == .active ? .senderActive : .senderStandby, text)
+        if former == role { return }
+        switch role {
+        case .joining: break
+        case .standby: setting.logger.notice(.senderStandby, "this sender stands by while another is active")
+        case .active: setting.logger.notice(.senderActive, "this sender is now the active one")
+        }
     }
 
     private func note(_ error: any Error) {
