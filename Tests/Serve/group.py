@@ -44,13 +44,14 @@ class Machine:
     def __init__(self, shop, name):
         self.shop, self.name, self.folder = shop, name, shop.folder / name
         self.folder.mkdir()
-        self.port, self.services = reserve_port(), {}
+        self.port, self.sender_port, self.services = reserve_port(), reserve_port(), {}
         self.own = {
             "instance": name, "http": {"listen": f"127.0.0.1:{self.port}"},
             "snapshots": {"folder": str(self.folder / "snapshots"), "in_kafka": True},
             "cockpit": {"listen": f"127.0.0.1:{reserve_port()}", "socket": str(self.folder / "socket"),
                         "folder": str(self.folder / "cockpit")},
-            "deliver": {"listen": f"127.0.0.1:{reserve_port()}", "folder": str(self.folder / "queues")},
+            "deliver": shop.settings["deliver"] | {
+                "listen": f"127.0.0.1:{self.sender_port}", "folder": str(self.folder / "queues")},
         }
         self.write(OLD_RULES)
 
@@ -346,26 +347,30 @@ SCENARIOS = [
 ]
 
 
+def run(scenarios, names, root, broker):
+    for number, scenario in enumerate(scenarios):
+        if names and scenario.__name__ not in names:
+            continue
+        print(now(), scenario.__name__, flush=True)
+        folder = root / f"shop{number}"
+        folder.mkdir()
+        with contextlib.ExitStack() as stack:
+            shop = Shop(folder.name, folder, broker, stack)
+            try:
+                scenario(shop)
+            except BaseException:
+                for machine in shop.machines:
+                    print(f"{machine.name}:\n{machine.rfmd('status').stdout}")
+                for log in sorted(folder.glob("*/*.out")):
+                    print(f"{log.relative_to(folder)}:\n{log.read_text()[-4_000:]}")
+                raise
+
+
 def main(names):
     with tempfile.TemporaryDirectory(prefix="rfmd-group-") as name:
         root = pathlib.Path(name)
         with running_broker(root / "kafka.log") as port:
-            for number, scenario in enumerate(SCENARIOS):
-                if names and scenario.__name__ not in names:
-                    continue
-                print(now(), scenario.__name__, flush=True)
-                folder = root / f"shop{number}"
-                folder.mkdir()
-                with contextlib.ExitStack() as stack:
-                    shop = Shop(folder.name, folder, f"127.0.0.1:{port}", stack)
-                    try:
-                        scenario(shop)
-                    except BaseException:
-                        for machine in shop.machines:
-                            print(f"{machine.name}:\n{machine.rfmd('status').stdout}")
-                        for log in sorted(folder.glob("*/*.out")):
-                            print(f"{log.relative_to(folder)}:\n{log.read_text()[-4_000:]}")
-                        raise
+            run(SCENARIOS, names, root, f"127.0.0.1:{port}")
 
 
 if __name__ == "__main__":

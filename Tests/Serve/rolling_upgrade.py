@@ -1,5 +1,5 @@
-"""Upgrades three instances from 0.6.0 and from 0.7.0 as docs/operate/kafka.md says, while orders arrive and the
-manual's subscriber reads the events."""
+"""Upgrades three instances from 0.6.0 and from 0.7.0 as docs/operate/kafka.md says, while orders arrive and a
+subscriber reads the events."""
 
 import collections
 import contextlib
@@ -62,14 +62,14 @@ class Instance(Service):
 
 
 @contextlib.contextmanager
-def trading(broker, ledger):
+def trading(broker, ledger, topic="shop.orders", every=0.05):
     producer = confluent_kafka.Producer({"bootstrap.servers": broker, "enable.idempotence": True})
     stop = threading.Event()
 
     def trade():
-        while not stop.wait(0.05):
+        while not stop.wait(every):
             order = ledger.new_order()
-            producer.produce("shop.orders", json.dumps(order.event), order.customer)
+            producer.produce(topic, json.dumps(order.event), order.customer)
             producer.flush()
             ledger.acknowledged.add(order)
 
@@ -83,9 +83,7 @@ def trading(broker, ledger):
 
 
 def start_subscriber(folder, broker):
-    (program,) = re.findall(r"(?s)```python\n(.*?)```", (ROOT / "docs/events/subscribe.md").read_text())
-    (folder / "subscriber.py").write_text(program)
-    return Service("subscriber", f"{sys.executable} subscriber.py {broker}", folder, os.environ)
+    return Service("subscriber", f"{sys.executable} {ROOT}/Tests/Serve/tier_subscriber.py {broker}", folder, os.environ)
 
 
 def saved(folder, query):
