@@ -121,5 +121,6 @@ nav:
           - development/formats/snapshot.md
           - development/formats/snapshot-copy.md
           - development/formats/health.md
+          - development/formats/deliveries.md
           - development/formats/version.md
           - development/formats/versions-topic.md
