@@ -209,7 +209,8 @@ def a_slow_rollout_and_its_rollback(shop):
     # The forgotten machine's shards get the new rules while it is away, and keep them when it is back.
     shop.restart(forgotten)
     shop.await_rules(2, 2, 2)
-    assert forgotten.metric("rfmd_file_rules_number") == [1] and "code=rules_outdated" in forgotten.services["run"].log
+    wait_for("the warning", lambda: "code=rules_outdated" in forgotten.services["run"].log)
+    assert forgotten.metric("rfmd_file_rules_number") == [1]
     shop.await_tiers("plain", "gold")
     shop.send(producer, type="profile", attributes={"points": 5})
     for machine in first, second:
