@@ -20,15 +20,10 @@ extension Invocation {
             printError("Nothing was delivered, because the machine of the active sender does that.\n")
             throw CommandExit(code: ExitCode.success)
         }
-        // These commands need no access to Kafka, so they also ask the daemon.
-        var isHeld = health.problems.contains(ActionPause.holdProblem)
-        do { isHeld = try PauseReader(Configuration.load(configPath)).read().holdsEverything || isHeld } catch {
-            if case .failure = health.daemon {
-                let reason = "neither the daemon nor the log says whether messages are held"
-                throw TextFailure(text: "nothing was delivered, because \(reason): \(failureText(error))")
-            }
-        }
-        guard isHeld else { return }
+        // These commands need no access to Kafka, and may read a saved state, so they also ask the daemon. A list of
+        // people to contact has a stricter guard in the cockpit.
+        let pause = try? PauseReader(Configuration.load(configPath)).read()
+        guard pause?.holdsEverything == true || health.problems.contains(ActionPause.holdProblem) else { return }
         throw TextFailure(
             text: "nothing was delivered, because messages are held after a restore: \(ActionPause.remedy)")
     }
