@@ -58,7 +58,8 @@ package struct ShopHealth: Sendable {
         unknownPaths = all.flatMap(\.unknownPaths)
         let runsIntake = daemons.first { $0.sources != nil } ?? daemons.first
         (pulls, sources) = (runsIntake?.pulls ?? [], runsIntake?.sources)
-        sources?.refusals = all.flatMap(\.refusals)
+        // The receiver refuses a record before the daemon can, so its reasons come first.
+        sources?.refusals = all.reversed().flatMap(\.refusals)
     }
 
     /// Lists each problem once, although several services may see it. One that is not this machine's names its machines.
