@@ -33,7 +33,9 @@ final class JournalCollector: Sendable {
             nextOffsets[partition] = offset + 1
             if partition.topic == versionsTopic {
                 let key = String(decoding: record.key ?? [], as: UTF8.self)
-                let otherKinds = ["fit:", "refit:", "contacts:", "profiles:", "restore:", "shop:"]
+                let otherKinds = [
+                    "fit:", "refit:", "contacts:", "profiles:", "restore:", "shop:", "number:", "origin:", "sender:",
+                ]
                 if otherKinds.contains(where: key.hasPrefix) { return }
                 guard let digest = Digest(hex: key.split(separator: ":").last ?? "") else {
                     return fail("\(partition), offset \(offset): invalid key '\(key)'")
