@@ -4,11 +4,11 @@ import contextlib
 import dataclasses
 import os
 import pathlib
+import shutil
 import time
 
 from databases import MariaDB, Postgres, make_certificate, running
 from served_shop import Shop, expect, expect_words
-from sql_pull import delete_the_pollers_file
 from sql_till import CHECK_THE_CONNECTION, TOPIC, SQLTill, insertion, on_both_servers, select_list
 
 # Faults
@@ -132,11 +132,11 @@ def test_the_time_limit_and_a_stop(shop: Shop, till: SQLTill) -> None:
     till.check()
     shop.stop()
     # Without known ids to check, rfmd writes from the first row on.
-    delete_the_pollers_file(shop)
+    shutil.rmtree(shop.data)
     # This result repeats each row a million times, so it still streams when rfmd stops.
-    before, copies = till.written(), "(SELECT 1 AS one FROM receipts)"
+    copies = "(SELECT 1 AS one FROM receipts)"
     till.start(query=f"SELECT {select_list(copied='1')} FROM receipts, {copies} a, {copies} b")
-    shop.wait_for("the first batch", lambda: till.written() > before)
+    shop.wait_for("the first batch", till.written)
     stop_promptly(shop)
 
 

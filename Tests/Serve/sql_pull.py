@@ -345,6 +345,8 @@ def test_the_manuals_query_repairs_doubled_orders(shop: Shop, till: SQLTill) -> 
     shop.stop()
     delete_the_pollers_file(shop)
     till.start(query=renamed)
+    till.await_failure("the source has changed the order ids")
+    shop.rfmd("resume --old-orders keep --yes")
     shop.wait_for("the reread", till.rereads)
     till.await_totals({card: (2 * count, 2 * cents) for card, (count, cents) in till.totals().items()})
     for query in repair, renamed:
