@@ -113,7 +113,9 @@ let package = Package(
 
         // Runtime: runs the core exactly once, on Kafka or the embedded log, and on disk.
         library("Runtime/Worker", ["CMemory", "Model", "Rules", "Engine", "Codec", "Threads", "Intake"], optimised),
-        library("Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "CThread", "Model", "Threads", "Worker"], optimised),
+        library("Runtime/OAuth", ["Model", "Threads", "TextIO", "Processes", "HTTPClient", "Intake"]),
+        library(
+            "Runtime/KafkaTransport", ["CLZ4", "CRDKafka", "CThread", "Model", "Threads", "Worker", "OAuth"], optimised),
         library("Runtime/LocalLog", ["Model", "Disk", "SQLite", "Threads", "Worker"], optimised),
         library("Runtime/SnapshotStore", ["CZstd", "Model", "Codec", "Disk", "Threads", "Worker"]),
 
@@ -150,7 +152,7 @@ let package = Package(
             [
                 "Model", "Rules", "Engine", "Codec", "TextIO", "HTTPServer", "HTTPClient", "SQLClient", "Intake",
                 "Webhooks", "Threads",
-                "Registry", "Pull", "Worker", "KafkaTransport", "LocalLog", "Delivery", "Analysis", "Settings",
+                "Registry", "Pull", "Worker", "OAuth", "KafkaTransport", "LocalLog", "Delivery", "Analysis", "Settings",
             ], cold),
 
         // Operations: the jobs that a command or a service does to a shop.
@@ -226,7 +228,7 @@ let package = Package(
             [
                 "Model", "Codec", "Threads", "TextIO", "Processes", "Telemetry", "HTTPServer", "HTTPClient", "Intake",
                 "Worker", "KafkaTransport", "Feed", "Delivery", "Reporting", "Cockpit", "Settings", "Config", "Folders",
-                "Webhooks",
+                "Webhooks", "OAuth",
             ]),
         library(
             "Services/Receiver",
@@ -389,6 +391,7 @@ let package = Package(
         tests("LocalLogTests", ["LocalLog", "SQLite", "Worker", "PortContract", "TestSupport", "Threads"]),
         .systemLibrary(name: "CRDKafkaMock", path: "Tests/CRDKafkaMock"),
         tests("KafkaTransportTests", ["CRDKafka", "CRDKafkaMock", "KafkaTransport", "Worker", "TestSupport"]),
+        tests("OAuthTests", ["Model", "OAuth", "TestSupport"]),
         tests("SchemaTests", ["Codec", "TestSupport"]),
         tests("RegistryTests", ["Registry", "Intake", "TestSupport"]),
         tests(
@@ -416,7 +419,7 @@ let package = Package(
             "SettingsTests",
             [
                 "Config", "Commands", "Analysis", "CRDKafka", "Settings", "Codec", "Engine", "Rules", "Model",
-                "Delivery", "TestSupport", "Setup",
+                "Delivery", "TestSupport", "Setup", "Registry",
             ]),
         tests(
             "DaemonTests",

@@ -95,6 +95,28 @@ journalctl --no-pager --unit=rfmd --grep="code=config_rejected"
 is "$(systemctl is-active rfmd)" active
 ok
 
+now="the unchanged unit signs in to a mock of Amazon MSK with the manual's script and invented keys"
+systemctl stop rfmd rfmd-cockpit
+install python3-venv
+manual aws-msk-iam | PIP_NO_INDEX=1 PIP_FIND_LINKS=/test/wheels bash -e > /dev/null
+python3 /test/msk.py invented-secret > /test/msk.log &
+msk=$!
+within test -s /test/msk.log
+cp /etc/default/rfmd /test/default 2> /dev/null || : > /test/default
+printf 'AWS_ACCESS_KEY_ID=INVENTED\nAWS_SECRET_ACCESS_KEY=invented-secret\nAWS_EC2_METADATA_DISABLED=true\n' >> /etc/default/rfmd
+{
+    manual "command: [" | sed -e "s/bootstrap: .*/bootstrap: \"127.0.0.1:$(head -n 1 /test/msk.log)\"/" -e s/sasl_ssl/sasl_plaintext/
+    echo "inputs: [{ topic: shop.events }]"
+} > /etc/rfmd/rfmd.yaml
+systemctl start --no-block rfmd
+within grep -q accepted /test/msk.log
+not grep refused /test/msk.log
+not logged rfmd "code=token_not_renewed|aHR0cHM6"
+systemctl stop rfmd
+kill "$msk"
+cp /test/default /etc/default/rfmd
+ok
+
 now="Postfix runs, delivers only locally, and listens on no port"
 # The package must not start it before it is configured.
 printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d

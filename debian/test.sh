@@ -30,6 +30,7 @@ debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,man-db "$suite
 mkdir "$root/test"
 cp "$package" "$root/test/rfmd.deb"
 for script in common serve inside; do cp "debian/test-$script.sh" "$root/test/$script.sh"; done
+cp debian/test-msk.py "$root/test/msk.py"
 # The next version, with another example configuration.
 dpkg-deb --raw-extract "$package" "$work/next"
 sed -i 's/^Version: .*/&.next/' "$work/next/DEBIAN/control"
@@ -40,6 +41,8 @@ dpkg-deb --root-owner-group --build "$work/next" "$root/test/next.deb" > /dev/nu
 . debian/test-broker.sh
 if [ -n "${KAFKA_HOME:-}" ]; then
     start_broker "$work/broker" "$root/test"
+    python3 -m venv "$work/venv"
+    "$work/venv/bin/pip" download -q --disable-pip-version-check --dest "$root/test/wheels" aws-msk-iam-sasl-signer-python==1.0.2
     echo "ok: a broker that demands TLS and a password is running"
 else
     echo "skipped: the separate services, which need KAFKA_HOME"

@@ -14,6 +14,7 @@ const REMEDIES = {
   state_ahead: 'recount --keep-orders',
   service_stopped: 'reload',
   service_absent: 'status',
+  token_not_renewed: 'status',
   shards_unserved: 'status',
   group_unknown: 'status',
   lag_high: 'status',

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import yaml
 from images import IMAGE
-from issuer import AUDIENCE, TOKEN_SECONDS, Issuer
+from issuer import Issuer, documented_properties
 from kafka_broker import KAFKA_TOOLS, start_broker
 from ledger import LADDER, Ledger
 from podman import podman
@@ -141,22 +141,9 @@ def test_scram() -> None:
             assert not container.is_healthy()
 
 
-def oidc_settings(issuer: Issuer) -> dict[str, str]:
-    """With connections.max.reauth.ms, the broker ends a connection whose token has expired."""
-    prefix, package = "listener.name.sasl_plaintext.oauthbearer", "org.apache.kafka.common.security.oauthbearer"
-    return SASL_LISTENER | {
-        "sasl.enabled.mechanisms": "OAUTHBEARER", "connections.max.reauth.ms": "3600000",
-        f"{prefix}.sasl.jaas.config": f"{package}.OAuthBearerLoginModule required;",
-        f"{prefix}.sasl.server.callback.handler.class": f"{package}.OAuthBearerValidatorCallbackHandler",
-        "sasl.oauthbearer.jwks.endpoint.url": f"{issuer.url}/keys", "sasl.oauthbearer.expected.issuer": issuer.url,
-        "sasl.oauthbearer.expected.audience": AUDIENCE, "sasl.oauthbearer.clock.skew.seconds": "0",
-    }
-
-
 def oidc(issuer: Issuer) -> dict[str, object]:
     """Returns the manual's properties, with this issuer and the secret in a file."""
-    (block,) = (text for text in (ROOT / "docs/operate/secure.md").read_text().split("```") if "OAUTHBEARER" in text)
-    return yaml.safe_load(block.removeprefix("yaml"))["kafka"]["properties"] | {
+    return documented_properties() | {
         "sasl.oauthbearer.token.endpoint.url": f"{issuer.url}/token",
         "sasl.oauthbearer.client.secret": {"file": "/data/password"},
     }
@@ -168,15 +155,14 @@ def test_oidc() -> None:
         folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rfmd-image-")))
         issuer = stack.enter_context(Issuer(folder, "rfmd", PASSWORD))
         stack.callback(issuer.shutdown)
-        allowed = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={issuer.url}/keys"
-        broker = stack.enter_context(broker_with(oidc_settings(issuer), allowed))
+        broker = stack.enter_context(broker_with(SASL_LISTENER | issuer.broker_settings, issuer.java_option))
         tool(broker, "topics", "--create --topic shop.events")
         with daemon_with(oidc(issuer), PASSWORD):
             container.await_health()
             sell(broker, ledger)
             check_committed_moves(broker, ledger)
-            # Every client must have renewed its token twice by then.
-            time.sleep(2 * TOKEN_SECONDS)
+            # The daemon must have renewed its token twice by then.
+            time.sleep(2 * issuer.seconds)
             sell(broker, ledger)
             check_committed_moves(broker, ledger)
             assert len(container.rfmd("query --json").splitlines()) == len(ledger.totals())

@@ -1,6 +1,7 @@
 // Tests fetching schemas by id from a schema registry, including caching and retries during an outage.
 import Foundation
 import Intake
+import Synchronization
 import TestSupport
 import Testing
 
@@ -29,6 +30,25 @@ extension SchemaRegistry {
     private let clock = Clock()
 
     private func registry(_ options: RegistryOptions) -> SchemaRegistry { SchemaRegistry(options, clock: clock.now) }
+
+    @Test func everyRequestHasThePresentToken() throws {
+        let server = try MockSchemaRegistry(
+            ["schemas/ids/7": try MockSchemaRegistry.schemaResponse("\"int\"")], ["--token", "renewed"])
+        let token = Mutex<String?>(nil)
+        var options = RegistryOptions(url: server.url())
+        options.token = { token.withLock { $0 } }
+        let registry = registry(options)
+        for (present, failure) in [
+            (nil, "there is no valid token: rfmd gets one only when it connects to Kafka"),
+            ("old", "Kafka's token was rejected (HTTP status 401)"),
+        ] {
+            token.withLock { $0 = present }
+            #expect(registry.schema(7) == .unreachable("schema registry \(server.url()): \(failure)"))
+            clock.offset += 2_000
+        }
+        token.withLock { $0 = "renewed" }
+        #expect(registry.schema(7) == .schema(RegisteredSchema(text: "\"int\"")))
+    }
 
     @Test func responsesAreCached() throws {
         let server = try MockSchemaRegistry([

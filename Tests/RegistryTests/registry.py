@@ -15,6 +15,7 @@ def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser()
     parser.add_argument("folder", type=pathlib.Path)
     parser.add_argument("--user", help="NAME:PASSWORD, without which nobody gets an answer")
+    parser.add_argument("--token", help="a bearer token, in place of --user")
     parser.add_argument("--certificate", help="speaks TLS, with the certificate and key in this file")
     parser.add_argument("--delay", type=float, default=0, help="seconds before each answer")
     parser.add_argument("--failures", type=int, default=0, help="so many questions fail at first")
@@ -39,6 +40,7 @@ class Registry(http.server.BaseHTTPRequestHandler):
         Registry.asked += 1
         time.sleep(OPTIONS.delay)
         wanted = OPTIONS.user and "Basic " + base64.b64encode(OPTIONS.user.encode()).decode()
+        wanted = wanted or OPTIONS.token and f"Bearer {OPTIONS.token}"
         path = OPTIONS.folder / (self.path if OPTIONS.exact else self.path.partition("?")[0]).lstrip("/")
         if Registry.asked <= OPTIONS.failures:
             self.answer(503, b"not yet")

@@ -102,6 +102,7 @@ def shop_jobs() -> list[Job]:
             needs="KAFKA_HOME"),
         Job("Group", "kafka-shop", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/group.py"], needs="KAFKA_HOME"),
         Job("Senders", "kafka-shop", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/senders.py"], needs="KAFKA_HOME"),
+        Job("Tokens", "kafka-shop", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/tokens.py"], needs="KAFKA_HOME"),
         Job("BriefServedShop", "serve", Kind.SHOP, [*story, "--brief", "--serve"]),
         Job("UpgradedKafkaShop", "upgrade", Kind.SHOP, [*story, "--upgrade"], needs="KAFKA_HOME"),
         Job("UpgradedServedShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "--serve"]),

@@ -125,23 +125,6 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
     }
 
     /// Debian 12's librdkafka lacks OIDC. With a library that has it, the method must be chosen.
-    @Test func refusesOAuthThatCouldNeverGetAToken() throws {
-        func problems(_ properties: String) throws -> [String] {
-            let text =
-                "kafka:\n  bootstrap: b\n  properties: { security.protocol: sasl_ssl, sasl.mechanism: OAUTHBEARER"
-                + "\(properties) }\ninputs: [{ topic: t }]\n"
-            let refusal = try withFile(text) { path in
-                #expect(throws: SettingsProblems.self) { try Configuration.load(path) }
-            }
-            return refusal?.problems.map(\.message) ?? []
-        }
-        let found = try problems(", sasl.oauthbearer.client.id: rfmd, sasl.oauthbearer.client.secret: hush")
-        let hasOIDC = rd_kafka_version() > 0x0200_02FF
-        #expect(
-            found.count == 1 && found[0].contains(hasOIDC ? "method: oidc" : "on Debian 13 or in its image"), "\(found)"
-        )
-    }
-
     @Test func warnsIfThereAreNoRules() throws {
         let rule = "warnings: [{ name: a, when: recency > 60 }]\n"
         for (text, keys) in [("", ["preset"]), (rule, [])] {

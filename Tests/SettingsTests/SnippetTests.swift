@@ -166,7 +166,7 @@ import Testing
 
     @Test func knownKeysAreListedOnce() throws {
         let errorText = try errorText("kafka: { boots: b }\ninputs: [{ topic: t }]\nwarnings: [{ nam: x }]\n")
-        #expect(errorText.contains("valid keys: bootstrap, group, properties\n"), "\(errorText)")
+        #expect(errorText.contains("valid keys: bootstrap, group, properties, token\n"), "\(errorText)")
         #expect(
             errorText.contains("valid keys: cooldown, hold, name, once_per_silence, severity, when\n"), "\(errorText)")
     }

@@ -34,6 +34,9 @@ import Testing
         "it looks for a leap itself, or discards a date that a leap has left": """
         BackupFolder BackupFolder BackupSaving BackupSaving+Rotation KnownTime+Note ResumeCommand SnapshotFolders
         """,
+        "a token expires by the system's time, as it does for librdkafka and the brokers": """
+        Client KafkaSignIn TokenCommand TokenIssuer TokenKeeper
+        """,
         "its command refuses to run during a held leap": """
         LiveRestorePorts LiveRestorePorts RecountSaving ServiceFileRestore StateDeletion
         """,

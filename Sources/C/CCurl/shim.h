@@ -37,6 +37,9 @@ static inline CURLcode rfmd_curl_set_prerequest_callback(CURL *transfer, curl_pr
   return code == CURLE_OK ? curl_easy_setopt(transfer, CURLOPT_PREREQDATA, context) : code;
 }
 
+// Returns CURLAUTH_BEARER, a macro that Swift does not import.
+static inline long rfmd_curl_bearer_auth(void) { return (long)CURLAUTH_BEARER; }
+
 // Sets how many connections a multi handle keeps open.
 static inline CURLMcode rfmd_curl_set_max_connections(CURLM *multi, long count) {
   return curl_multi_setopt(multi, CURLMOPT_MAXCONNECTS, count);

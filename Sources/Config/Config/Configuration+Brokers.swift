@@ -1,5 +1,6 @@
 // Derives the clients, consumer groups and topic names from the configuration.
 import KafkaTransport
+import OAuth
 import Settings
 import TextIO
 import Worker
@@ -15,8 +16,9 @@ extension Configuration {
         let kafka = settings.kafka
         var options = ClientOptions(
             bootstrap: kafka.bootstrap, group: kafka.group, instance: instance,
-            properties: kafka.properties.map { ($0.name, $0.value.value) },
+            properties: signIn.libraryProperties,
             onLog: onLog ?? { level, _, text in if level <= 3 { printError("librdkafka: \(text)\n") } })
+        options.oauth = signIn.source.map { (TokenKeeper.shared($0), signIn.extensions) }
         options.maxRecordBytes = OutputMessage.maxBytes
         return options
     }

@@ -10,6 +10,7 @@ import HTTPServer
 import Intake
 import KafkaTransport
 import Model
+import OAuth
 import Registry
 import Rules
 import Settings
@@ -33,6 +34,7 @@ package struct Configuration: Sendable {
     package var emitFrom: Int64?
     /// The zones that pulls name, by topic.
     let pullZones: [String: ZoneTable]
+    let signIn: KafkaSignIn
 
     /// Loads and validates the operator's file at `path`. Commands that use neither brokers nor snapshots pass false for
     /// `usesTopics`, which skips reading secrets and checking the broker and snapshot settings. The file may then omit
@@ -98,10 +100,11 @@ package struct Configuration: Sendable {
         if let requests = Configuration.requestsSource(settings, money, zone, problems) { sources.append(requests) }
         sources = Configuration.connectShops(sources, settings, problems)
         sources = Configuration.connectSales(sources, settings, problems)
+        signIn = KafkaSignIn(settings)
         if usesTopics {
             let environment = EnvironmentCheck(problems: problems)
-            environment.properties(settings.kafka)
-            if let registry = settings.schemaRegistry { environment.checkRegistry(registry) }
+            environment.properties(settings.kafka, signIn)
+            if let registry = settings.schemaRegistry { environment.checkRegistry(registry, signIn) }
             environment.folder(settings.snapshots.folder)
         }
         validator.definitions(&settings, scores, money)
@@ -212,18 +215,21 @@ package struct Configuration: Sendable {
                     message: "the credential '\($0.value)' was not checked: only the service can read it"
                 )
             }
-        return clientWarnings + cleartextPasswordWarnings + credentialWarnings + noRulesWarnings
+        return clientWarnings + signIn.warnings + cleartextPasswordWarnings + credentialWarnings + noRulesWarnings
             + unreachableRungWarnings + unpublishedAlertWarnings + changeWarnings + playbookWarnings
             + EnvironmentCheck.warnings(settings.snapshots.folder)
     }
 
     /// The schema registry options, or nil if no registry is configured.
     package var registry: RegistryOptions? {
-        settings.schemaRegistry.map {
-            RegistryOptions(
-                url: $0.url.value, username: $0.username?.value, password: $0.password?.value,
-                certificates: $0.certificates?.value)
+        guard let registry = settings.schemaRegistry else { return nil }
+        var options = RegistryOptions(
+            url: registry.url.value, username: registry.username?.value, password: registry.password?.value,
+            certificates: registry.certificates?.value)
+        if registry.kafkaToken != nil {
+            options.token = { [source = signIn.source] in source.flatMap { TokenKeeper.shared($0).token?.secret } }
         }
+        return options
     }
 
     private var cleartextPasswordWarnings: [(location: FileLocation, key: String, message: String)] {
@@ -231,7 +237,7 @@ package struct Configuration: Sendable {
         return [
             (
                 url.location, url.key,
-                "the password is sent unencrypted, so anyone on the network path can read it: use https"
+                "the \(registry.token == nil ? "password" : "token") is sent unencrypted, so anyone on the network path can read it: use https"
             )
         ]
     }

@@ -14,8 +14,9 @@ struct EnvironmentCheck {
         "ssl.engine.location", "sasl.kerberos.keytab",
     ]
 
-    func properties(_ settings: KafkaSettings) {
-        let properties = settings.properties.map { ($0.name, $0.value.value) }
+    func properties(_ settings: KafkaSettings, _ signIn: KafkaSignIn) {
+        signIn.check(problems)
+        let properties = signIn.libraryProperties
         var invalid = ClientOptions.problems(properties)
         for (name, value) in properties where EnvironmentCheck.pathProperties.contains(name) && value != "probe" {
             // The value may list several certificate folders, separated by `;`.
@@ -36,7 +37,11 @@ struct EnvironmentCheck {
         problems.add(mentionedProperty?.value.location ?? FileLocation(line: 1, column: 1), "kafka.properties", message)
     }
 
-    func checkRegistry(_ settings: RegistrySettings) {
+    func checkRegistry(_ settings: RegistrySettings, _ signIn: KafkaSignIn) {
+        if let location = settings.kafkaToken, signIn.source == nil {
+            problems.add(
+                location, "schema_registry.use_kafka_token", "rfmd has no token for Kafka (docs/operate/secure.md)")
+        }
         if let problem = RegistryOptions.problem(settings.url.value) {
             problems.add(at: settings.url, problem)
         }

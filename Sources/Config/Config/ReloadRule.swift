@@ -52,9 +52,10 @@ struct ReloadRule: Sendable {
         restart("kafka.properties", ServiceName.allCases) {
             Set($0.settings.kafka.properties.map { [$0.name, $0.value.value] })
         },
+        restart("kafka.token", ServiceName.allCases) { $0.settings.kafka.token?.value },
         restart("kafka.group", [.cockpit, .sender]) { $0.settings.kafka.group },
         restart("schema_registry", [.daemon]) {
-            $0.registry.map { [$0.url, $0.username, $0.password, $0.certificates] }
+            $0.registry.map { [$0.url, $0.username, $0.password, $0.certificates, $0.token.map { _ in "token" }] }
         },
         restart("log", [.daemon, .cockpit, .sender, .receiver]) { $0.settings.log },
         restart("http.listen", [.daemon]) { $0.settings.listen?.value },

@@ -91,6 +91,7 @@ package struct KafkaSettings: Sendable {
     package var group = "rfmd"
     /// The librdkafka properties, as strings.
     package var properties: [(name: String, value: Located<String>)] = []
+    package var token: Located<TokenSettings>?
     /// The systemd credentials that were not read, because this process has no access to them.
     package var unreadCredentials: [Located<String>] = []
 }

@@ -8,15 +8,19 @@ package struct RegistryOptions: Sendable {
     package let password: String?
     /// The path of the CA bundle that verifies the registry's certificate. Nil means the system's bundle.
     package let certificates: String?
+    /// Takes the place of the password. It returns the present token, or nil while there is no valid one.
+    package var token: (@Sendable () -> String?)?
 
     package init(url: String, username: String? = nil, password: String? = nil, certificates: String? = nil) {
         self.url = String(url.reversed().drop { $0 == "/" }.reversed())
         (self.username, self.password, self.certificates) = (username, password, certificates)
     }
 
-    /// True if the password would cross the network unencrypted. Connections to localhost do not count.
+    /// True if the password or the token would cross the network unencrypted. Connections to localhost do not count.
     package var exposesPassword: Bool {
-        guard password != nil, RegistryOptions.parts(url, [CURLUPART_SCHEME]) != ["https"] else { return false }
+        guard password != nil || token != nil, RegistryOptions.parts(url, [CURLUPART_SCHEME]) != ["https"] else {
+            return false
+        }
         let host = RegistryOptions.parts(url, [CURLUPART_HOST]).first.flatMap(\.self) ?? ""
         return !RegistryOptions.isLoopback(host)
     }

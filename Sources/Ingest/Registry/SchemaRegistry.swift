@@ -121,7 +121,9 @@ package final class SchemaRegistry: SchemaSource {
                     "there is no registry at this URL (for Apicurio, the URL ends with /apis/ccompat/v7)")
             }
             return nil
-        case 401, 403: throw recordFailure("the username and password were rejected (HTTP status \(response.status))")
+        case 401, 403:
+            let credentials = options.token == nil ? "the username and password were" : "Kafka's token was"
+            throw recordFailure("\(credentials) rejected (HTTP status \(response.status))")
         default: throw recordFailure("unexpected HTTP status \(response.status)")
         }
     }
@@ -142,6 +144,12 @@ package final class SchemaRegistry: SchemaSource {
             if let failure, clock() < failure.until { throw TextFailure(text: failure.message) }
             // A request for another schema may still be in flight.
             if !client.isRequestInFlight {
+                if let currentToken = options.token {
+                    guard let token = currentToken() else {
+                        throw recordFailure("there is no valid token: rfmd gets one only when it connects to Kafka")
+                    }
+                    client.use(bearerToken: token)
+                }
                 requestedPath = path
                 client.start(options.url + path)
             }

@@ -52,7 +52,7 @@ package struct CockpitProcess {
             return fail(error.text)
         }
         pathAdvice.map(printError)
-        let group = GroupLink(.cockpit, configuration, on: host) { ServiceStatus() }
+        let group = GroupLink(.cockpit, configuration, on: host) { ServiceStatus(problems: .ofKafkaToken) }
         notifier.ready()
         var shouldPrintLink = printLink != nil && ProcessSetup.mayPrintSecrets
         // Print the link after the start-up log lines, which would otherwise bury it.

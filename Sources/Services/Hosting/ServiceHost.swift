@@ -29,6 +29,7 @@ package final class ProcessHost: ServiceHost {
 
     package init(_ logger: Logger = Logger()) {
         self.logger = logger
+        logger.reportTokenFailures()
         signals = StopSignals { [unowned self] in onReload(ReloadRequest(from: $0)) }
     }
 

@@ -36,7 +36,9 @@ final class ReceiverStatus: Sendable {
     let state = Mutex(State())
     let watch: WebhookWatch
     let clock: TrustedClock
-    private var problems: [HealthProblem] { watch.problems(now: clock.now()) + state.withLock(\.missingSecrets) }
+    private var problems: [HealthProblem] {
+        watch.problems(now: clock.now()) + state.withLock(\.missingSecrets) + .ofKafkaToken
+    }
     private let terms: TransportTerms
     private var spool: Spool? { state.withLock { $0.spool } }
 

@@ -50,7 +50,7 @@ struct DeliveryEndpoints {
             let text = "messages wait for the destination '\($0.destination)', which is no longer configured"
             return HealthProblem(.messagesOrphaned, text, remedy: "run 'rfmd deliver move' or 'rfmd deliver discard'")
         }
-        return paused + statuses.flatMap(\.omissions) + orphaned + clockProblems
+        return paused + statuses.flatMap(\.omissions) + orphaned + clockProblems + .ofKafkaToken
     }
 
     var metrics: String {

@@ -13,6 +13,10 @@ package final class WebClient {
         package var socket: String?
         /// A custom method for all requests, such as `DELETE`. If it is nil, requests use `GET` or `POST`.
         package var method: String?
+        /// Further lines for the header of every request.
+        package var headers: [String] = []
+        /// Whether variables such as `https_proxy` apply.
+        package var usesProxyVariables = false
         /// The maximum size of a response body.
         package var maxResponseBytes: Int
         /// The timeout for a request, from its start to the last byte of the response.
@@ -38,6 +42,7 @@ package final class WebClient {
     private let response: PartialResponse
     /// The body of the current request. It is kept here because libcurl does not copy it.
     private var requestBody = ByteBuffer()
+    private var headers: UnsafeMutablePointer<curl_slist>?
     package private(set) var isRequestInFlight = false
     private var isStreaming = false
     private var hasPart: Bool { isStreaming && response.body.count > 0 && rfmd_curl_status(easyHandle) == 200 }
@@ -63,7 +68,9 @@ package final class WebClient {
         rfmd_curl_set_text(easyHandle, CURLOPT_PROTOCOLS_STR, "http,https")
         // Disable proxies. Broker connections do not use them either, and proxy variables in a shell's environment are
         // not meant for a service.
-        rfmd_curl_set_text(easyHandle, CURLOPT_PROXY, "")
+        if !options.usesProxyVariables { rfmd_curl_set_text(easyHandle, CURLOPT_PROXY, "") }
+        for line in options.headers { headers = curl_slist_append(headers, line) }
+        rfmd_curl_set_pointer(easyHandle, CURLOPT_HTTPHEADER, headers)
         rfmd_curl_set_long(easyHandle, CURLOPT_NOSIGNAL, 1)
         // Without this option, ending a request would wait for a pending DNS lookup.
         rfmd_curl_set_long(easyHandle, CURLOPT_QUICK_EXIT, 1)
@@ -93,7 +100,14 @@ package final class WebClient {
         if isRequestInFlight { curl_multi_remove_handle(multiHandle, easyHandle) }
         curl_easy_cleanup(easyHandle)
         curl_multi_cleanup(multiHandle)
+        curl_slist_free_all(headers)
         errorBuffer.deallocate()
+    }
+
+    /// Authenticates the following requests with this token.
+    package func use(bearerToken token: String) {
+        rfmd_curl_set_long(easyHandle, CURLOPT_HTTPAUTH, rfmd_curl_bearer_auth())
+        rfmd_curl_set_text(easyHandle, CURLOPT_XOAUTH2_BEARER, token)
     }
 
     /// Starts a request. It is a POST if there is a `body`, and a GET otherwise.

@@ -71,28 +71,15 @@ package final class ChildProcess: Sendable {
             throw TextFailure(text: String(cString: strerror(errno)))
         }
         defer { close(ends[1]) }
-        var (actions, attributes, noSignals) = (posix_spawn_file_actions_t(), posix_spawnattr_t(), sigset_t())
-        posix_spawn_file_actions_init(&actions)
-        defer { posix_spawn_file_actions_destroy(&actions) }
-        for stream in STDIN_FILENO...STDERR_FILENO { posix_spawn_file_actions_adddup2(&actions, ends[1], stream) }
-        posix_spawnattr_init(&attributes)
-        defer { posix_spawnattr_destroy(&attributes) }
-        // The child would inherit that this process blocks its stop signals.
-        posix_spawnattr_setsigmask(&attributes, &noSignals)
-        posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
-        var pointers = (["rfmd"] + arguments).map { strdup($0) } + [nil]
         let variables = (limits?.environment ?? []) + (input.isEmpty ? [] : ["\(Self.inputVariable)=1"])
-        let added = variables.map { strdup($0) }
-        defer { for pointer in pointers + added { free(pointer) } }
-        // Of two variables with the same name, the first counts.
-        var environment = added + sequence(first: environ) { $0.pointee == nil ? nil : $0 + 1 }.map(\.pointee)
-        var process: pid_t = 0
-        let code = posix_spawn(&process, program, &actions, &attributes, &pointers, &environment)
-        guard code == 0 else {
+        do {
+            process = try Spawn.start(
+                program, ["rfmd"] + arguments, variables: variables, streams: [ends[1], ends[1], ends[1]])
+        } catch {
             close(ends[0])
-            throw TextFailure(text: String(cString: strerror(code)))
+            throw error
         }
-        (self.process, output) = (process, ends[0])
+        output = ends[0]
         // If memory runs out, the kernel should end the child and spare the services.
         let score = open("/proc/\(process)/oom_score_adj", O_WRONLY | O_CLOEXEC)
         _ = write(score, "1000", 4)
@@ -142,8 +129,7 @@ package final class ChildProcess: Sendable {
                 break
             }
         }
-        var status: Int32 = 0
-        while waitpid(process, &status, 0) < 0 && errno == EINTR {}
+        let status = Spawn.wait(for: process)
         let signal = status & 0x7F
         if signal != 0 { ending = ending ?? "it was ended by signal \(signal)" }
         return (status == 0, ending)

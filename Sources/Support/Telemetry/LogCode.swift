@@ -19,6 +19,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case jobDone = "job_done"
     case jobFailed = "job_failed"
     case heartbeatFailed = "heartbeat_failed"
+    case tokenNotRenewed = "token_not_renewed"
     case healthUnshared = "health_unshared"
     case rulesOutdated = "rules_outdated"
     case rulesRolledBack = "rules_rolled_back"
@@ -27,6 +28,7 @@ package enum LogCode: String, Sendable, CaseIterable {
 
     case transactionTimeoutShort = "transaction_timeout_short"
     case transactionTimeoutLong = "transaction_timeout_long"
+    case groupProtocolOverridden = "group_protocol_overridden"
     case statisticsIgnored = "statistics_ignored"
     case scramUnsupported = "scram_unsupported"
     case registryPasswordUnencrypted = "registry_password_unencrypted"

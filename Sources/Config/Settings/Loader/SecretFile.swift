@@ -15,10 +15,9 @@ package enum SecretReading: Sendable {
 }
 
 enum SecretFile {
-    /// Returns the contents of a secret file without the trailing newline. `forbiddenBits` are the permission bits that
-    /// must not be set.
-    static func read(_ path: String, for origin: TextOrigin, forbiddenBits: mode_t = 0o077) throws(TextFailure)
-        -> String
+    /// Returns the contents of a secret file without the trailing newline. The file's group may read it if
+    /// `isGroupTrusted`, or if the mode is 440. That is how Kubernetes passes a Secret, and no umask gives it by accident.
+    static func read(_ path: String, for origin: TextOrigin, isGroupTrusted: Bool = false) throws(TextFailure) -> String
     {
         try origin.requireAccess(to: "the file '\(path)'")
         // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
@@ -32,8 +31,12 @@ enum SecretFile {
         else {
             throw TextFailure(text: "'\(path)' is not a regular file of at most \(Limits.secretBytes) bytes")
         }
+        let forbiddenBits: mode_t = isGroupTrusted || status.st_mode & 0o777 == 0o440 ? 0o037 : 0o077
         guard status.st_mode & forbiddenBits == 0 else {
-            throw TextFailure(text: "'\(path)' is accessible to other users: restrict it with chmod 600")
+            throw TextFailure(
+                text:
+                    "'\(path)' is accessible to other users: restrict it with chmod 600, or in a pod with defaultMode: 0440"
+            )
         }
         var bytes = try content(descriptor, path)
         if bytes.last == 0x0A { bytes.removeLast() }
@@ -77,6 +80,6 @@ enum SecretFile {
         }
         // Since version 254, systemd gives the service's user access through an ACL, which shows up as group read
         // permission.
-        return try read("\(folder)/\(name)", for: origin, forbiddenBits: 0o037)
+        return try read("\(folder)/\(name)", for: origin, isGroupTrusted: true)
     }
 }

@@ -176,6 +176,7 @@ package enum SettingsLoader {
                     (name, Located(value, location: properties.locationOfKey(name), key: properties.fullKey(name))))
             }
         }
+        kafka.token = token(&section)
         section.finish()
         return kafka
     }

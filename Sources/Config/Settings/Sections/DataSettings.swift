@@ -40,10 +40,11 @@ extension SettingsLoader {
     /// Moves the paths that the file does not set into the data folder.
     static func applyDataFolder(to settings: inout Settings, _ problems: Problems) {
         guard let data = settings.data else { return }
-        if !settings.kafka.bootstrap.isEmpty || !settings.kafka.properties.isEmpty {
+        if !settings.kafka.bootstrap.isEmpty || !settings.kafka.properties.isEmpty || settings.kafka.token != nil {
+            let keys = settings.kafka.token == nil ? " and kafka.properties" : ", kafka.properties and kafka.token"
             problems.add(
                 at: data,
-                "takes the place of Kafka: remove either this key, or kafka.bootstrap and kafka.properties. To move "
+                "takes the place of Kafka: remove either this key, or kafka.bootstrap\(keys). To move "
                     + "between the two, follow docs/operate/move.md")
         }
         func place(_ setting: inout Located<String>, at name: String) {

@@ -5,6 +5,8 @@ package struct RegistrySettings: Sendable {
     package var username: Located<String>?
     package var password: Located<String>?
     package var certificates: Located<String>?
+    /// Where the file asks for Kafka's token to be sent to the registry too, if it does.
+    package var kafkaToken: FileLocation?
     /// The systemd credentials that were not read, because this process has no access to them.
     package var unreadCredentials: [Located<String>] = []
 }
@@ -25,6 +27,11 @@ extension SettingsLoader {
         registry.username = secret("username")
         registry.password = secret("password")
         registry.certificates = section.nonEmpty("ca_file")
+        if section.flag("use_kafka_token") == true { registry.kafkaToken = section.locationOfKey("use_kafka_token") }
+        if let location = registry.kafkaToken, section.node("password") != nil {
+            section.problems.add(
+                location, section.fullKey("use_kafka_token"), "use either the token or a password, not both")
+        }
         for (key, other) in [("username", "password"), ("password", "username")]
         where section.node(key) != nil && section.node(other) == nil {
             section.problems.add(section.locationOfKey(key), section.fullKey(key), "requires \(other) to be set too")

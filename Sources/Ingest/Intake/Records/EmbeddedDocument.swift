@@ -2,7 +2,7 @@
 import Codec
 import Model
 
-enum EmbeddedDocument {
+package enum EmbeddedDocument {
     /// Returns the trimmed `text` if it starts like JSON, and nil otherwise.
     static func json(in text: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
         let text = text.trimmed
@@ -35,7 +35,7 @@ enum EmbeddedDocument {
     }
 
     /// Decodes base64 in either the standard or the URL-safe alphabet.
-    static func bytes(ofBase64 text: UnsafeRawBufferPointer) -> [UInt8]? {
+    package static func bytes(ofBase64 text: UnsafeRawBufferPointer) -> [UInt8]? {
         Base64.decodeValue(
             text.lazy.map {
                 $0 == UInt8(ascii: "-") ? UInt8(ascii: "+") : $0 == UInt8(ascii: "_") ? UInt8(ascii: "/") : $0

@@ -10,6 +10,7 @@ package struct HealthProblem: Equatable, Sendable {
         case serviceSilent = "service_silent"
         case clockLeapt = "clock_leapt"
         case stateAhead = "state_ahead"
+        case tokenNotRenewed = "token_not_renewed"
         case shardsUnserved = "shards_unserved"
         case groupUnknown = "group_unknown"
         case importAwaited = "import_awaited"

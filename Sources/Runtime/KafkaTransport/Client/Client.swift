@@ -2,6 +2,8 @@
 import CRDKafka
 import CThread
 import Glibc
+import Model
+import OAuth
 import Synchronization
 import Threads
 import Worker
@@ -42,6 +44,7 @@ final class Client {
     let pointer: OpaquePointer
     let callbacks: ClientCallbacks
     private var topicHandles: [String: OpaquePointer] = [:]
+    private var tokenSubscription: (keeper: TokenKeeper, number: Int)?
     private var isDestroyed = false
     /// Whether librdkafka finished shutting down within `destroy`. It stays false if librdkafka hangs, for example
     /// because a message was never freed.
@@ -54,6 +57,8 @@ final class Client {
         let conf = try Client.configuration(Client.settings(options, kind, clientID) + extra, callbacks)
         rd_kafka_conf_set_log_cb(conf, Client.logCallback)
         rd_kafka_conf_set_error_cb(conf, Client.errorCallback)
+        // librdkafka's requests for a token go to a queue that nobody reads, because the keeper acts before they are due.
+        if options.oauth != nil { rd_kafka_conf_enable_sasl_queue(conf, 1) }
         var isConsumer = false
         switch kind {
         case .consumer:
@@ -71,6 +76,19 @@ final class Client {
         if isConsumer { rd_kafka_poll_set_consumer(pointer) }
         self.pointer = pointer
         self.callbacks = callbacks
+        if let (keeper, extensions) = options.oauth { tokenSubscription = (keeper, subscribe(to: keeper, extensions)) }
+    }
+
+    /// The client connects to no broker before it has its first token.
+    private func subscribe(to keeper: TokenKeeper, _ extensions: [String]) -> Int {
+        nonisolated(unsafe) let pointer = pointer
+        return keeper.subscribe { token in
+            var strings = extensions.map { UnsafePointer<CChar>(strdup($0)) }
+            defer { for string in strings { free(UnsafeMutablePointer(mutating: string)) } }
+            let expiresAt = token.expiresAt ?? TrustedClock.systemClocks().real + 365 * CivilTime.millisecondsPerDay
+            // This fails only for a token that has expired, whose successor the keeper is already fetching.
+            rd_kafka_oauthbearer_set_token(pointer, token.secret, expiresAt, "rfmd", &strings, extensions.count, nil, 0)
+        }
     }
 
     static func configuration(_ properties: [(String, String)], _ callbacks: ClientCallbacks) throws(TransportFailure)
@@ -171,7 +189,7 @@ final class Client {
             ]
         case .admin: break
         }
-        settings += options.properties.map { ($0.name, $0.value) }
+        settings += options.properties.filter { $0.name != ClientOptions.groupProtocol }.map { ($0.name, $0.value) }
         // rfmd does not read statistics, and they would pile up in a client that is not polled.
         settings.append(("statistics.interval.ms", "0"))
         switch kind {
@@ -186,6 +204,7 @@ final class Client {
                 ("partition.assignment.strategy", "range"), ("allow.auto.create.topics", "false"),
                 ("receive.message.max.bytes", String(options.maxResponseBytes)),
             ]
+            settings += NewerProperties.classicProtocol
         case .producer(let transactionalID?): settings += [("transactional.id", transactionalID)]
         case .producer(nil): break
         case .admin: break
@@ -228,6 +247,7 @@ final class Client {
     func destroy() {
         if isDestroyed { return }
         isDestroyed = true
+        if let (keeper, number) = tokenSubscription { keeper.unsubscribe(number) }
         for handle in topicHandles.values { rd_kafka_topic_destroy(handle) }
         topicHandles = [:]
         // Destroying a producer runs its callbacks on the background thread, possibly after their owner is gone.

@@ -1,6 +1,7 @@
 // The librdkafka settings that the user controls, and the checks that keep them from breaking rfmd's guarantees.
 import CRDKafka
 import Model
+import OAuth
 import Worker
 
 package struct ClientOptions: Sendable {
@@ -9,6 +10,8 @@ package struct ClientOptions: Sendable {
     package var instance: String
     /// The librdkafka properties from the user's configuration.
     package var properties: [(name: String, value: String)]
+    /// Supplies the token for OAUTHBEARER. The SASL extensions are names and values in turns.
+    package var oauth: (keeper: TokenKeeper, extensions: [String])?
     /// The size of the largest record that the consumed topics allow, in bytes. A fetch response can be this large.
     package var maxRecordBytes = 0
     /// The size of the largest record batch that every output topic accepts, in bytes.
@@ -54,44 +57,20 @@ package struct ClientOptions: Sendable {
         "plugin.library.paths": "plugins could change records",
     ]
 
+    /// rfmd overrides this property instead of refusing it, because earlier releases accepted it.
+    package static let groupProtocol = "group.protocol"
+
     /// Returns an error for each property that is protected, is unknown or has an invalid value.
     package static func problems(_ properties: [(name: String, value: String)]) -> [(name: String, message: String)] {
         let conf = rd_kafka_conf_new()
         defer { rd_kafka_conf_destroy(conf) }
-        let tokenProblem = tokenProblem(properties)
         return properties.compactMap { name, value in
             if let reason = protected[name] { return (name, "cannot be set: \(reason)") }
-            if let tokenProblem, name == tokenProblem.name { return tokenProblem }
-            // A library without OIDC rejects each of these, which would bury the one problem.
-            if tokenProblem != nil && name.hasPrefix("sasl.oauthbearer.") { return nil }
+            if name == groupProtocol { return nil }
             var text = [CChar](repeating: 0, count: 512)
             if rd_kafka_conf_set(conf, name, value, &text, text.count) == RD_KAFKA_CONF_OK { return nil }
             return (name, stringFromCBuffer(text))
         }
-    }
-
-    /// Returns why OAUTHBEARER would never get a token with these properties, or nil.
-    private static func tokenProblem(_ properties: [(name: String, value: String)]) -> (name: String, message: String)?
-    {
-        func has(_ name: String, _ value: String) -> Bool {
-            properties.last { $0.name == name }?.value.lowercased() == value
-        }
-        guard let mechanism = ["sasl.mechanism", "sasl.mechanisms"].first(where: { has($0, "oauthbearer") }),
-            !has("enable.sasl.oauthbearer.unsecure.jwt", "true")
-        else { return nil }
-        let conf = rd_kafka_conf_new()
-        defer { rd_kafka_conf_destroy(conf) }
-        if rd_kafka_conf_set(conf, "sasl.oauthbearer.method", "oidc", nil, 0) != RD_KAFKA_CONF_OK {
-            let message =
-                "OAUTHBEARER needs OIDC, which this machine's librdkafka \(String(cString: rd_kafka_version_str())) was "
-                + "built without, as on Debian 12: run rfmd on Debian 13 or in its image (docs/operate/secure.md)"
-            return (mechanism, message)
-        }
-        if has("sasl.oauthbearer.method", "oidc") { return nil }
-        return (
-            mechanism,
-            "rfmd gets its tokens only through OIDC: set sasl.oauthbearer.method: oidc (docs/operate/secure.md)"
-        )
     }
 
     /// Creates and destroys a consumer and a producer with these properties, and returns the error if that fails. This
@@ -165,6 +144,11 @@ package struct ClientOptions: Sendable {
             case "transaction.timeout.ms": (shortTimeoutWarning(value) ?? longTimeoutWarning(value)).map { (name, $0) }
             case "statistics.interval.ms" where Int(value) != 0:
                 (name, "has no effect: rfmd does not read librdkafka's statistics")
+            case groupProtocol where value.lowercased() != "classic":
+                (
+                    name,
+                    "is overridden with 'classic', because another protocol would delay every handover by a minute or more"
+                )
             case "sasl.mechanism", "sasl.mechanisms": scramWarning(value).map { (name, $0) }
             default: nil
             }

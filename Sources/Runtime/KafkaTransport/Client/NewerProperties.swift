@@ -12,10 +12,18 @@ package enum NewerProperties {
     /// start and a stop each destroy several clients in turn.
     static let noMetricsPush = ifSupported("enable.metrics.push", "false")
 
+    /// Keeps the group protocol in which a static member can leave its group. With the one of Kafka 4, the broker keeps a
+    /// stopped instance's partitions for the whole session timeout.
+    static let classicProtocol = ifSupported(ClientOptions.groupProtocol, "classic")
+
     private static func ifSupported(_ name: String, _ value: String) -> [(String, String)] {
+        isKnown(name) ? [(name, value)] : []
+    }
+
+    package static func isKnown(_ name: String) -> Bool {
         let defaults = rd_kafka_conf_new()
         defer { rd_kafka_conf_destroy(defaults) }
-        var length = 0
-        return rd_kafka_conf_get(defaults, name, nil, &length) == RD_KAFKA_CONF_OK ? [(name, value)] : []
+        // Reading would not do, because it fails for a string that has no default.
+        return rd_kafka_conf_set(defaults, name, "0", nil, 0) != RD_KAFKA_CONF_UNKNOWN
     }
 }

@@ -76,7 +76,7 @@ package final class HealthEndpoints: Sendable {
             failedChecks: checks.compactMap(\.failure), settings: settings, fits: service?.fitStatus,
             areActionsPaused: service?.areActionsPaused, edits: service?.editStatus, log: service?.sweeper?.status,
             backups: settings.backups?.status(makesBackups: makesBackups),
-            otherProblems: diskProblems + otherServices().problems)
+            otherProblems: diskProblems + .ofKafkaToken + otherServices().problems)
         (metrics.rulesNumbers, metrics.group) = (service?.numbering?.numbers, service?.numbering?.link.health)
         metrics.holdsEverything = service?.fits.current?.pause.holdsEverything == true
         metrics.otherProblems += service?.clock.problems ?? []

@@ -107,7 +107,6 @@ final class StartWatch: Sendable {
 
 extension Configuration {
     fileprivate func hasBrokers(of other: Configuration) -> Bool {
-        let properties = [self, other].map { Set($0.settings.kafka.properties.map { [$0.name, $0.value.value] }) }
-        return settings.address == other.settings.address && properties[0] == properties[1]
+        settings.address == other.settings.address && settings.kafka.hasClientSettings(of: other.settings.kafka)
     }
 }

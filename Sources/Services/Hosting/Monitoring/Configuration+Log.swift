@@ -21,6 +21,7 @@ extension Configuration {
             let timeout = Int64(property?.value.value ?? "") ?? 0
             return timeout < ClientOptions.defaultTransactionTimeout
                 ? .transactionTimeoutShort : .transactionTimeoutLong
+        case "kafka.properties.group.protocol": return .groupProtocolOverridden
         case "kafka.properties.statistics.interval.ms": return .statisticsIgnored
         case "kafka.properties.sasl.mechanism", "kafka.properties.sasl.mechanisms": return .scramUnsupported
         case "schema_registry.url": return .registryPasswordUnencrypted

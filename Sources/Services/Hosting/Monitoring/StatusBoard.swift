@@ -70,7 +70,8 @@ package final class StatusBoard: Sendable {
             silent.append(problem)
         }
         var health = ShopHealth(
-            daemon: daemon, others: statuses, group: group, noticed: silent.sorted { $0.text < $1.text })
+            daemon: daemon, others: statuses, group: group, noticed: silent.sorted { $0.text < $1.text } + .ofKafkaToken
+        )
         if health.address.isEmpty, let address = settings.listen.flatMap({ ListenAddress($0.value) }) {
             health.address = address.text(port: address.port)
         }
