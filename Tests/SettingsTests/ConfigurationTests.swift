@@ -125,6 +125,14 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
     }
 
     /// Debian 12's librdkafka lacks OIDC. With a library that has it, the method must be chosen.
+    /// Uptime Kuma's default raises an alarm after 61 s, and each call may come a second late.
+    @Test func oneMissedHeartbeatRaisesNoAlarm() throws {
+        let every = try withFile(minimalConfiguration + "heartbeat: { url: 'http://127.0.0.1:1' }\n") {
+            try Configuration.load($0).settings.heartbeat?.every
+        }
+        #expect(2 * (try #require(every) + 1_000) < 61_000)
+    }
+
     @Test func warnsIfThereAreNoRules() throws {
         let rule = "warnings: [{ name: a, when: recency > 60 }]\n"
         for (text, keys) in [("", ["preset"]), (rule, [])] {

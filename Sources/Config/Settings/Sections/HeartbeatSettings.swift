@@ -14,7 +14,8 @@ extension SettingsLoader {
             node.withoutStraySecrets(path: "heartbeat", root.problems), path: "heartbeat", problems: root.problems)
         guard case .mapping = node.content else { return nil }
         let url = section.requiredSecret("url", "the address to call")
-        let every = section.duration("every", in: 1_000...86_400_000) ?? 60_000
+        // By default, Uptime Kuma raises an alarm after 61 s. One call may then fail without that.
+        let every = section.duration("every", in: 1_000...86_400_000) ?? 25_000
         section.finish()
         return url.map { HeartbeatSettings(url: $0, every: every) }
     }
