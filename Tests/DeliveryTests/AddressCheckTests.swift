@@ -10,13 +10,14 @@ import Testing
     @Test(arguments: [
         "127.0.0.1", "0x7f000001", "::1", "10.1.2.3", "172.31.0.1", "192.168.0.1", "100.64.0.1", "fd00::1", "fe80::1",
         "169.254.169.254", "0.0.0.0", "::ffff:10.1.2.3", "64:ff9b::10.1.2.3", "2002:a01:203::", "198.18.0.1",
-        "240.0.0.1",
+        "240.0.0.1", "192.0.2.1", "198.51.100.1", "203.0.113.1", "2001:db8::1", "3fff:fff::1", "100::1", "100:0:0:1::1",
+        "5f00::1", "2001:1ff::1", "64:ff9b:1:a01:2:300:808:808",
     ])
     func theseAddressesAreNotPublic(text: String) throws {
         #expect(!AddressCheck.isPublic(try #require(AddressCheck.address(text))))
     }
 
-    @Test(arguments: ["172.32.0.1", "8.8.8.8", "2606:4700::1111", "::ffff:8.8.8.8", "64:ff9b::8.8.8.8"])
+    @Test(arguments: ["172.32.0.1", "8.8.8.8", "2606:4700::1111", "::ffff:8.8.8.8", "64:ff9b::8.8.8.8", "2001:200::1"])
     func theseAddressesArePublic(text: String) throws {
         #expect(AddressCheck.isPublic(try #require(AddressCheck.address(text))))
     }

@@ -19,9 +19,10 @@ package enum AddressCheck {
 
     /// Whether the address belongs to the internet, and not to a network that this machine may be trusted in.
     package static func isPublic(_ address: [UInt8]) -> Bool {
+        if reserved.contains(where: { $0.contains(address) }) { return false }
         if (translated + [mapped]).contains(where: { $0.contains(address) }) { return isPublic(address.suffix(4)) }
-        guard case .global = scope(of: address) else { return false }
-        return !reserved.contains { $0.contains(address) }
+        if case .global = scope(of: address) { return true }
+        return false
     }
 
     /// Returns the bytes of an IPv4 or IPv6 address, or nil if the text is something else. Like a resolver, it also
@@ -79,7 +80,11 @@ package enum AddressCheck {
     /// registries).
     private static let reserved = [
         Network("192.0.0.0", 24), Network("198.18.0.0", 15), Network("240.0.0.0", 4), Network("fec0::", 10),
-        Network("2001::", 32), Network("2002::", 16),
+        Network("2001::", 23), Network("2002::", 16), Network("5f00::", 16), Network("64:ff9b:1::", 48),
+        Network("100::", 64), Network("100:0:0:1::", 64),
+        // These are for documentation.
+        Network("192.0.2.0", 24), Network("198.51.100.0", 24), Network("203.0.113.0", 24), Network("2001:db8::", 32),
+        Network("3fff::", 20),
     ]
 
     private static func scope(of address: [UInt8]) -> Scope {
