@@ -282,3 +282,9 @@ def test_the_status_says_that_a_typo_keeps_rfmd_down(shop: Shop) -> None:
     shop.rfmd("serve", status=78)
     expect_words(shop.rfmd("status", status=78), "presett", "found no daemon", "then start rfmd")
     assert "systemctl reload" not in shop.rfmd("reload", status=1)
+
+
+def test_every_service_answers_a_liveness_probe(shop: Shop) -> None:
+    shop.start()
+    names = "daemon", "cockpit", "sender", "receiver"
+    expect({name: request(shop.ports[name], "/livez") for name in names}, dict.fromkeys(names, (200, "ok\n")))

@@ -12,6 +12,7 @@ final class PageServer {
         let server = Mutex<CockpitServer?>(nil)
 
         func respond(_ request: HTTPRequest) -> HTTPResponse {
+            if request.path == "/livez" { return HTTPResponse(200, "ok\n") }
             if let server = server.withLock({ $0 }) {
                 return request.path == "/readyz" ? HTTPResponse(200, "ok\n") : server.handle(request)
             }

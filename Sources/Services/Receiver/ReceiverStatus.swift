@@ -178,12 +178,13 @@ final class ReceiverStatus: Sendable {
         switch request.path {
         case "/metrics": return HTTPResponse(200, metrics, type: MetricsText.contentType)
         case "/health": return report.response
+        case "/livez": return HealthCheck.response([], request)
         case "/readyz":
             let store = spool != nil ? "spool" : terms.receiverCheck
             let paths = request.parameters["verbose"] == nil ? [] : unknownPaths
             let notes = backlog + paths.map { "[!]webhook: \($0)\n" }.joined()
             return HealthCheck.response([HealthCheck(store, problem)], request, notes: notes)
-        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /health and /readyz\n")
+        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /health, /livez and /readyz\n")
         }
     }
 }

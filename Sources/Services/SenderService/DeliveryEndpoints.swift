@@ -31,12 +31,14 @@ struct DeliveryEndpoints {
             return HTTPResponse(
                 200, DestinationStatus.json(statuses, orphans: orphans, isActive: isActive) + "\n",
                 type: "application/json")
+        case "/livez", "/-/healthy": return HealthCheck.response([], request)
         case "/readyz", "/-/ready":
             let offsets = HealthCheck(
                 "offsets", hasStartingOffsets ? nil : "the starting offsets have not been fetched yet")
             return HealthCheck.response(
                 [offsets] + statuses.map { HealthCheck("destination \($0.name)", $0.problem) }, request)
-        default: return HTTPResponse(404, "not found: the endpoints are /metrics, /health, /readyz and /status\n")
+        default:
+            return HTTPResponse(404, "not found: the endpoints are /metrics, /health, /livez, /readyz and /status\n")
         }
     }
 

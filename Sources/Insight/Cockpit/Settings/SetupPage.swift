@@ -38,7 +38,7 @@ package final class SetupPage: Sendable {
     package func handle(_ request: HTTPRequest) -> HTTPResponse {
         do throws(Problem) {
             switch (request.method, request.path) {
-            case (_, "/readyz"): return HTTPResponse(200, "waiting to be set up\n")
+            case (_, "/livez"), (_, "/readyz"): return HTTPResponse(200, "waiting to be set up\n")
             case ("POST", "/v1/join/check"):
                 try requireLink(in: Form(request))
                 return HTTPResponse(200, #"{"kind":"setup"}"#, type: RowFormat.json.contentType)
