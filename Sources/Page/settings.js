@@ -94,7 +94,7 @@ export default {
     return h(
       'div',
       { class: 'stack owned' },
-      header(!settings && t('settings.elsewhere')),
+      header(settings ? settings.is_mounted && t('refused.file_mounted') : t('settings.elsewhere')),
       held.map(resumeStrip),
       settings && connectionsCard(settings, problems),
       peopleCard(people),

@@ -169,6 +169,14 @@ def download_backup(shop: Shop, ada: Owner) -> None:
     assert pathlib.Path(download.value.path()).read_bytes() == stored.read_bytes()
 
 
+def see_mounted_file(ada: Owner) -> None:
+    """Tests/Serve/owned_settings.py mounts a real one."""
+    ada.page.route("**/v1/settings", lambda route: route.fulfill(json=route.fetch().json() | {"is_mounted": True}))
+    ada.page.reload()
+    expect(ada.main.locator(".lead")).to_have_text(ada.words("refused.file_mounted"))
+    ada.inspect("settings-mounted")
+
+
 def run_shop(shop: Shop, woo: PulledShop, place: Place, language: str, width: int) -> None:
     fill_for_a_fit(woo)
     link, klaviyo = await_link(shop)[0], Klaviyo()
@@ -185,6 +193,7 @@ def run_shop(shop: Shop, woo: PulledShop, place: Place, language: str, width: in
         replace_expired_key(shop, woo, ada, klaviyo)
         erase_person(shop, woo, ada, buyer(6))
         download_backup(shop, ada)
+        see_mounted_file(ada)
         ada.quiet(isRefused=True)
     shop.stop()
 

@@ -2,6 +2,7 @@
 
 import datetime
 import re
+import shlex
 
 from browser_client import LINK, PASSWORD, Client, Klaviyo, add_user, await_link
 from databases import PASSWORD as DATABASE_PASSWORD
@@ -9,7 +10,7 @@ from databases import Postgres, running
 from lost_disk import back_up, health, lose_everything, restore, start
 from processes import request
 from pulled_shop import PulledShop
-from served_shop import TOKEN, WELCOME, Shop, empty_folder, expect, expect_words
+from served_shop import RFMD, TOKEN, WELCOME, Shop, empty_folder, expect, expect_words
 
 CLAIM = {"name": "ada", "new_password": PASSWORD, "currency": "eur", "zone": "Europe/Berlin"}
 
@@ -209,6 +210,27 @@ def test_limits_go_through_the_accepted_configuration(shop: Shop) -> None:
     for path in "cap", "quiet-hours":
         found = ada.call(f"settings/{path}", {})
     expect(([found[key] for key in keys], shop.config.read_text().strip()), ([None] * 4, before.strip()))
+
+
+def test_a_mounted_configuration_is_refused_in_plain_words(shop: Shop) -> None:
+    ada = start_owned(shop)
+    expect(ada.call("settings")["is_mounted"], False)
+    shop.stop()
+    before = shop.config.read_text()
+
+    def mounted(options: str, command: str) -> str:
+        script = f"mount --bind {options} {shop.config} {shop.config} && exec {shlex.quote(RFMD)} {command}"
+        return f"unshare --map-root-user --mount sh -c {shlex.quote(script)}"
+
+    for options, words in ("-o ro", "is mounted read-only"), ("", "is mounted as a single file"):
+        addition = f"add destination webhook --name other --url http://127.0.0.1:1/ --config {shop.config}"
+        expect_words(shop.shell(mounted(options, addition), 1), words, "nothing was changed")
+        shop.service = shop.spawn("serve", mounted(options, "serve"))
+        shop.await_ready()
+        expect(ada.sign_in("ada").call("settings")["is_mounted"], True)
+        expect(ada.refusal("settings/cap", times=1, days=7), "file_mounted")
+        shop.stop()
+    expect((shop.config.read_text(), list(shop.folder.glob("*other*.*"))), (before, []))
 
 
 def test_an_owner_gets_the_last_good_backup_if_no_new_one_can_be_made(shop: Shop) -> None:

@@ -18,6 +18,7 @@ import Processes
 import Queries
 import Repairs
 import Settings
+import Setup
 import Supervisor
 import Synchronization
 import TextIO
@@ -203,13 +204,14 @@ enum ServeCommand {
             "  \(newLink)", "Other commands find this shop from any folder through that --config option, as in:",
             "  \(invocation.suggestedCommand(["status"]))",
         ]
-        if configuration.settings.receive.routes.isEmpty && configuration.settings.pulls.isEmpty {
+        let canAdd = MountedFile(configuration.settings.file) == nil
+        if canAdd && configuration.settings.receive.routes.isEmpty && configuration.settings.pulls.isEmpty {
             lines += [
                 "To receive new orders, run this with your shop's kind:",
                 "  \(invocation.suggestedCommand(["add", "source", "woocommerce"]))",
             ]
         }
-        if !configuration.settings.destinations.contains(where: \.asksForAlerts) {
+        if canAdd && !configuration.settings.destinations.contains(where: \.asksForAlerts) {
             lines += [
                 "Nobody hears of problems yet. To get them in a chat, run this with your chat's kind:",
                 "  \(invocation.suggestedCommand(["add", "destination", "slack", "--set", "events=alerts"]))",

@@ -61,6 +61,7 @@ package enum RefusalCode: String, CaseIterable, Sendable {
     case inUse = "in_use"
     case secondShop = "second_shop"
     case fileChanged = "file_changed"
+    case fileMounted = "file_mounted"
     case failed
 
     fileprivate var status: UInt32 {
@@ -68,7 +69,7 @@ package enum RefusalCode: String, CaseIterable, Sendable {
         case .missing: 400
         case .wrongPassword: 403
         case .gone: 404
-        case .nameTaken, .ownAccount, .turnedOff, .inUse, .secondShop, .fileChanged, .failed: 409
+        case .nameTaken, .ownAccount, .turnedOff, .inUse, .secondShop, .fileChanged, .fileMounted, .failed: 409
         case .linkExpired: 410
         case .invalid, .badName, .shortPassword, .privateAddress, .keyRefused, .testFailed, .secretNeeded: 422
         case .lockedOut: 429

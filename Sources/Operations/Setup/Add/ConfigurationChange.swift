@@ -147,6 +147,7 @@ final class ConfigurationChange {
 
     /// Loads the edited text. Only a source needs the brokers, and so their credentials.
     func load() throws -> Configuration {
+        try locked.checkMount()
         do throws(SettingsProblems) {
             return try Configuration.load(
                 text: editor.bytes, file: request.configPath, origin: .operatorFile,

@@ -39,8 +39,14 @@ package final class LockedConfiguration {
         editor = YAMLEditor(original)
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, [0, status.st_uid].contains(geteuid())
-        else { throw TextFailure(text: "\(path) must be a regular file, and only its owner or root may change it") }
+        else {
+            if let mounted = MountedFile(givenPath) { throw mounted }
+            throw TextFailure(text: "\(path) must be a regular file, and only its owner or root may change it")
+        }
     }
+
+    /// Throws if the text has changed, and could not be saved for that reason.
+    func checkMount() throws { if isChanged, let mounted = MountedFile(givenPath) { throw mounted } }
 
     var isChanged: Bool { editor.bytes != original }
 
@@ -54,6 +60,7 @@ package final class LockedConfiguration {
         guard try SettingsLoader.contents(of: path) == original else {
             throw TextFailure(text: "\(path) was edited meanwhile, so nothing was added: repeat the command")
         }
+        try checkMount()
         try prepare()
         if isChanged { try AtomicFile(path).write { $0.buffer.append(contentsOf: editor.bytes) } }
     }

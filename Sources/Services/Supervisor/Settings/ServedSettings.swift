@@ -42,6 +42,7 @@ final class ServedSettings: ShopSettings {
         json.number("cap_seconds", settings.contact.cap.map { $0.period / 1_000 })
         json.number("quiet_from_minutes", settings.contact.quiet.map { Int64($0.start) })
         json.number("quiet_to_minutes", settings.contact.quiet.map { Int64($0.end) })
+        json.bool("is_mounted", MountedFile(settings.file) != nil)
         json.bool("makes_backups", settings.backup.folder != nil)
         json.timestamp("last_backup", lastBackup.latest { BackupFolder(settings).newestTime }.value ?? nil)
     }
@@ -170,6 +171,7 @@ final class ServedSettings: ShopSettings {
         var result: Result<Value, any Error>?
         changing.withLock { _ in result = Result { try apply(save, revert) } }
         guard let result else { preconditionFailure("the lock has not run its body") }
+        if case .failure(let mounted as MountedFile) = result { throw Problem(code: .fileMounted, mounted.description) }
         return try Problem.ifFailing(result.get)
     }
 
