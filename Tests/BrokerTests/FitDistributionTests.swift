@@ -162,7 +162,7 @@ extension TransportTests {
             func withWarning(_ rule: String) -> String {
                 Self.yaml(fixture, emitFrom: "first-start", "warnings: [{ name: w, when: \"\(rule)\" }]")
             }
-            let (remedy, next) = ("rfmd fit --extend --config", withWarning("orders_total > mean(orders_total)"))
+            let next = withWarning("orders_total > mean(orders_total)")
             #expect(try daemon.reload(withWarning("orders_total > 9")) == nil)
             // A script that applies its own fit before the reload gets exactly that one.
             let file = fixture.folder.url("fit.yaml").path
@@ -173,10 +173,11 @@ extension TransportTests {
             try daemon.stop()
             for shard in try versions(fixture, collector) { #expect(shard.dropFirst().allSatisfy { $0.fit != nil }) }
             try collector.stop()
-            let unfitted = withWarning("spend_total > mean(spend_total)")
-            let refused = try DaemonProcess(unfitted)
-            #expect(try refused.waitForExit() == 78 && refused.log.contains(remedy), "\(refused.log)")
+            let restarted = try DaemonProcess(withWarning("spend_total > mean(spend_total)")).awaitReady()
+            #expect(restarted.log.contains("code=fit_extending"), "\(restarted.log)")
+            try restarted.stop()
 
+            let unfitted = withWarning("spend_total > percentile(spend_total, 60)")
             let extended = try publishedID(try run(fixture, unfitted, "fit", "--extend"))
             #expect(try run(fixture, unfitted, "recount").status == 0)
             let recounted = try DaemonProcess(unfitted).awaitReady()

@@ -93,6 +93,18 @@ def open_fitted_shop(shop: Shop) -> Till:
     return till
 
 
+def test_a_start_with_another_percentile_moves_each_customer_once(shop: Shop) -> None:
+    till = open_fitted_shop(shop)
+    shop.stop()
+    wider = [{"name": "top", "when": "spend_total > percentile(spend_total, 70)"}, {"name": "rest"}]
+    shop.start(ladders=[{"name": "tier", "rungs": wider}])
+    shop.wait_for("the wider tier", lambda: top(shop) == {f"c{number:03}" for number in range(71, 101)})
+    expect(tier_changes(till), [f"c{number:03}" for number in range(71, 81)])
+    shop.stop()
+    shop.start()
+    assert "code=fit_extending" not in shop.log
+
+
 def test_only_a_large_import_gets_a_new_fit(shop: Shop) -> None:
     till = open_fitted_shop(shop)
     older = [(number, f"c{number}", START - 40 * DAY, 1, "paid") for number in range(101, 201)]

@@ -72,14 +72,25 @@ package struct CommittedRules: Sendable {
     }
 
     /// Why a start would refuse the file's rules or edits, or nil.
-    package var problem: String? { conflict ?? file.problem(withEdits: published) ?? droppedCampaigns }
+    package var problem: String? {
+        conflict(withFits: needsFitExtension ? nil : published) ?? file.problem(withEdits: published)
+            ?? droppedCampaigns
+    }
 
-    /// Why a shard's state cannot take the file's rules, or nil.
-    package var conflict: String? {
+    /// Whether a start would first add values to the fit in force.
+    package var needsFitExtension: Bool {
+        let next = LiveConfiguration(file).edited(by: published).compiled
+        return running.map { published.fits.needsExtension(for: next.rules, after: $0) } ?? false
+    }
+
+    /// Why a shard's state cannot take the file's rules now, or nil.
+    package var conflict: String? { conflict(withFits: published) }
+
+    private func conflict(withFits fits: PublishedState?) -> String? {
         let next = LiveConfiguration(file).edited(by: published).compiled
         for version in versions {
             guard let rules = try? version.ruleset() else { continue }
-            let reason = VersionCompatibility.problem(of: next, after: (version, rules), published: published)
+            let reason = VersionCompatibility.problem(of: next, after: (version, rules), published: fits)
             if let reason { return reason }
         }
         return nil

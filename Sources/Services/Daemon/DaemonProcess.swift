@@ -239,8 +239,13 @@ package final class DaemonProcess {
             if changes.refusal == nil { changes.logReturns(to: logger) }
             return changes.refusal
         }
-        preparation.readJournal = { [configuration] shards throws(TransportFailure) in
+        let fitExtension = Mailbox<FitExtension>()
+        preparation.readJournal = { [configuration, allowsRebuild] shards throws(TransportFailure) in
             try KnownTime(configuration.settings).learnFromJournal(of: shards, configuration, client)
+            guard !allowsRebuild, let job = try FitExtension.ifNeeded(atStartWith: configuration, client) else {
+                return
+            }
+            fitExtension.put(job)
         }
         preparation.finish = { [configuration] in
             // Without its copy of the id, a shop only keeps more backups, until the next one renews the copy.
@@ -270,9 +275,21 @@ package final class DaemonProcess {
             case .prepared(let result, let cluster)?:
                 admin.close()
                 waitReporter.finish()
+                if let job = fitExtension.take() { try wait(for: job) }
                 return (result, cluster)
             }
         }
+    }
+
+    /// If the extension fails, the workers refuse the rules that cannot do without it.
+    private func wait(for job: FitExtension) throws(Stop) {
+        logger.notice(.fitExtending, "computing the values that the new rules lack")
+        notifier.status("computing the values that the new rules lack")
+        while job.isRunning {
+            guard keepServiceManagerWaiting() else { throw .requested }
+            reload.poll()
+        }
+        if let failure = job.failure { logger.warning(.fitMissing, "the fit was not extended", [("reason", failure)]) }
     }
 
     // MARK: Supervision

@@ -1,11 +1,14 @@
-// Runs `rfmd fit --extend` for a reload. The command runs in a child process, because it may need a copy of the state.
+// Runs `rfmd fit --extend` for a reload or a start. The command runs in a child process, because it may need a copy of the state.
 import Codec
 import Config
 import Model
 import Processes
+import Rules
 import Settings
 import Synchronization
 import Threads
+import Topics
+import Worker
 
 final class FitExtension: Sendable {
     /// The rules whose values it adds.
@@ -25,6 +28,20 @@ final class FitExtension: Sendable {
                 result = child.waitForExit(patience: NightlyJobs.patienceSeconds)
             } catch { result = (false, error.text) }
             ending.withLock { $0 = result }
+        }
+    }
+
+    /// Begins the extension that a start with this file needs, if any. Throws only what another attempt may overcome.
+    static func ifNeeded(atStartWith file: Configuration, _ client: any Brokers) throws(TransportFailure)
+        -> FitExtension?
+    {
+        guard file.rules.needsFit else { return nil }
+        do throws(TransportFailure) {
+            return try CommittedRules(comparedTo: file, client).needsFitExtension ? FitExtension(for: file) : nil
+        } catch {
+            if case .retriable = error { throw error }
+            // The workers say better why a state cannot be read, and name its repair.
+            return nil
         }
     }
 

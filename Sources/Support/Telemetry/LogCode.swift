@@ -106,6 +106,7 @@ package enum LogCode: String, Sendable, CaseIterable {
     case editOverridden = "edit_overridden"
     case editReturned = "edit_returned"
     case fitIgnored = "fit_ignored"
+    case fitExtending = "fit_extending"
     case fitMissing = "fit_missing"
     case fitHeldBack = "fit_held_back"
 
