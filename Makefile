@@ -390,7 +390,7 @@ deb-test:
 
 # Builds the image with Podman, and runs the manual's commands on it. It needs root and KAFKA_HOME (docs/development/testing.md).
 image-test:
-	@$(call packages,podman runc slirp4netns debootstrap docker-compose python3-yaml iproute2 openssl $(JAVA_PACKAGES))
+	@$(call packages,podman runc catatonit slirp4netns debootstrap docker-compose python3-yaml iproute2 openssl $(JAVA_PACKAGES))
 	/usr/bin/python3 -B Tests/Image/run.py $(if $(QUICK),--quick) $(ONLY)
 
 format:

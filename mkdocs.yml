@@ -77,6 +77,7 @@ nav:
       - operate/size.md
       - operate/move.md
       - operate/kafka.md
+      - operate/kubernetes.md
       - operate/failover.md
       - operate/group.md
   - Reference:

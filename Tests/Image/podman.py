@@ -7,12 +7,11 @@ from processes import ROOT, TIMEOUT
 # Podman records the path of its storage, so checkouts that share it through a link must name it alike.
 WORK = (ROOT / ".build/image").resolve()
 PODMAN = [
+    "env", f"CONTAINERS_CONF={ROOT}/Tests/Image/containers.conf",
     "podman", "--root", str(WORK / "storage"), "--runroot", "/run/rfmd-image-test", "--runtime", "runc",
     "--cgroup-manager", "cgroupfs", "--events-backend", "file",
 ]
-# Podman's defaults are above the hard limits of some machines.
-LIMITS = ["--ulimit", "nofile=4096:4096", "--ulimit", "nproc=4096:4096"]
-OPTIONS = {"run": [*LIMITS, "--pull=never"], "build": [*LIMITS, "--pull-never"]}
+OPTIONS = {"run": ["--pull=never"], "build": ["--pull-never"]}
 
 
 def command_line(verb: str, *arguments: object) -> list[str]:
@@ -36,6 +35,8 @@ def with_progress(*arguments: object) -> None:
 
 
 def remove_containers_and_volumes() -> None:
+    for pod in podman("pod", "ps", "--quiet").split():
+        podman("pod", "rm", "--force", "--time", "0", pod)
     for container in podman("ps", "--all", "--quiet").split():
         podman("rm", "--force", "--ignore", "--time", "0", container)
     for volume in podman("volume", "ls", "--quiet").split():

@@ -11,9 +11,11 @@ from collections.abc import Callable
 sys.path.extend(str(pathlib.Path(__file__).resolve().parents[1] / name) for name in ("Harness", "Serve"))
 
 import with_kafka
+import with_kubernetes
 import without_kafka
 from images import build_images
 from kafka_broker import KAFKA_HOME
+from kubelet import install_control_plane
 from podman import remove_containers_and_volumes
 
 import container
@@ -38,7 +40,7 @@ def main() -> int:
     parser.add_argument("words", nargs="*", help="run only the scenarios whose names contain one of these")
     options = parser.parse_args()
     chosen = [
-        scenario for name, scenario in (vars(without_kafka) | vars(with_kafka)).items()
+        scenario for name, scenario in (vars(without_kafka) | vars(with_kafka) | vars(with_kubernetes)).items()
         if name.startswith("test_") and any(word in name for word in options.words or [""])
     ]
     if not chosen:
@@ -47,6 +49,8 @@ def main() -> int:
         parser.error("this needs root, and a Kafka distribution in KAFKA_HOME")
     if not options.isolated:
         build_images(options.quick)
+        if with_kubernetes.test_kubernetes in chosen:
+            install_control_plane()
         # With only a loopback of their own, the scenarios find the manual's ports free, and can reach nothing else.
         again = [sys.executable, "-B", __file__, "--isolated", *options.words]
         os.execvp("unshare", ["unshare", "--net", "--mount", *again])

@@ -133,6 +133,16 @@ private let minimalConfiguration = "kafka: { bootstrap: \"localhost:9092\" }\nin
         #expect(2 * (try #require(every) + 1_000) < 61_000)
     }
 
+    @Test func onlyAnExplicitlyEmptyDefaultTurnsBackupsOff() throws {
+        func folder(_ written: String) throws -> String? {
+            try withFile(minimalConfiguration + "backup: { folder: '\(written)' }\n") {
+                try Configuration.load($0).settings.backup.folder
+            }
+        }
+        #expect(try folder("${RFMD_TEST_UNSET:-}") == nil && folder("${RFMD_TEST_UNSET:-/b}") == "/b")
+        #expect(throws: SettingsProblems.self) { try folder("") }
+    }
+
     @Test func warnsIfThereAreNoRules() throws {
         let rule = "warnings: [{ name: a, when: recency > 60 }]\n"
         for (text, keys) in [("", ["preset"]), (rule, [])] {

@@ -9,6 +9,7 @@ import Folders
 import Hosting
 import Intake
 import Model
+import Options
 import Reporting
 import Supervisor
 import Telemetry
@@ -153,7 +154,8 @@ struct DaemonStatus {
         }
         if let time = scraped["backup_last_success_timestamp_seconds"] {
             let age = DaemonStatus.formatDuration(nowSeconds - time)
-            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(terms.backupCommand)' makes one"])
+            let command = Invocation.hasSystemd ? terms.backupCommand : "rfmd backup"
+            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(command)' makes one"])
         }
         if scraped["edits_in_force"] ?? 0 > 0 {
             rows.append(["rules", "the file's, with \(counted("edits_in_force", "edit")); see 'rfmd edits'"])

@@ -27,7 +27,7 @@ extension Invocation {
         return configPath == servicePath && Self.hasSystemd
     }
 
-    private static var hasSystemd: Bool { access("/run/systemd/system", F_OK) == 0 }
+    static var hasSystemd: Bool { access("/run/systemd/system", F_OK) == 0 }
 
     /// Whether this command runs a service that keeps files.
     private var startsService: Bool {

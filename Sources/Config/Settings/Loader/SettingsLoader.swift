@@ -282,8 +282,12 @@ package enum SettingsLoader {
     private static func backup(_ root: inout Section, hasData: Bool) -> BackupSettings {
         var backup = BackupSettings()
         guard var section = root.section("backup") else { return backup }
+        // With `${NAME:-}`, machines can share a file although only one of them makes backups.
+        let isOptional = section.node("folder")?.raw.hasSuffix(":-}") == true
+        let folder =
+            isOptional ? section.text("folder").flatMap { $0.value.isEmpty ? nil : $0 } : section.nonEmpty("folder")
         // With Kafka, a relative path starts at the working directory, as it did in earlier releases.
-        backup.folder = section.nonEmpty("folder").map { hasData ? absolute($0, root.problems) : $0 }?.value
+        backup.folder = folder.map { hasData ? absolute($0, root.problems) : $0 }?.value
         backup.keep = section.integer("keep", in: 1...1_000) ?? backup.keep
         section.finish()
         return backup
