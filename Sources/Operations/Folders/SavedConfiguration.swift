@@ -53,7 +53,11 @@ package struct SavedConfiguration {
         let location = "\(folder)/\(lastComponent(ofPath: path))"
         ConfigurationFiles(path: path, location: location, text: text, formats: files).inherit()
         let settings = try Configuration.load(path, usesTopics: false).settings
-        guard settings.hasMovableFolder else { return nil }
+        // rfmd saves no other kind. One for Kafka could name any broker, secret's file or command.
+        guard settings.hasMovableFolder else {
+            throw TextFailure(
+                text: "the backup's configuration has no key 'data', so rfmd has not saved it: write your own")
+        }
         (portable, self.path) = (try PortableConfiguration(settings, isConfined: true), path)
         var editor = YAMLEditor(Array(portable.text.utf8))
         if let socket = SocketPath.replacing("\(folder)/\(editor.scalar(at: ["data"]) ?? "")/cockpit.socket") {
