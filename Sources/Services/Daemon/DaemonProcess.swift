@@ -172,7 +172,7 @@ package final class DaemonProcess {
 
     private var librdkafkaHandler: @Sendable (Int32, String, String) -> Void {
         // librdkafka's verbose output is hidden unless the operator has set its `debug` property.
-        let isDebugging = configuration.settings.kafka.properties.contains { $0.name == "debug" }
+        let isDebugging = configuration.settings.kafka[property: "debug"] != nil
         return logger.librdkafkaHandler(verboseLevel: isDebugging ? .info : .debug)
     }
 
@@ -229,9 +229,12 @@ package final class DaemonProcess {
             }
         }
         preparation.checkIdentity = { [configuration] in IdentityCheck.problem(existing: $0, configuration, client) }
+        let committedRules = Mailbox<CommittedRules>()
         preparation.checkEdits = { [configuration, logger] () throws(TransportFailure) in
             guard configuration.settings.cockpit.allowsEditing else { return nil }
-            if let reason = try CommittedRules(comparedTo: configuration, client).droppedCampaigns { return reason }
+            let committed = try CommittedRules(comparedTo: configuration, client)
+            if let reason = committed.droppedCampaigns { return reason }
+            committedRules.put(committed)
             guard LoadedFile(comparedTo: configuration).mayBringBackEdits else { return nil }
             var published = PublishedState(group: client.group)
             try published.read(configuration.outputs.versions, client.reader("edits"))
@@ -242,10 +245,9 @@ package final class DaemonProcess {
         let fitExtension = Mailbox<FitExtension>()
         preparation.readJournal = { [configuration, allowsRebuild] shards throws(TransportFailure) in
             try KnownTime(configuration.settings).learnFromJournal(of: shards, configuration, client)
-            guard !allowsRebuild, let job = try FitExtension.ifNeeded(atStartWith: configuration, client) else {
-                return
-            }
-            fitExtension.put(job)
+            if allowsRebuild { return }
+            let job = try FitExtension.ifNeeded(atStartWith: configuration, after: committedRules.take(), client)
+            if let job { fitExtension.put(job) }
         }
         preparation.finish = { [configuration] in
             // Without its copy of the id, a shop only keeps more backups, until the next one renews the copy.

@@ -32,12 +32,14 @@ final class FitExtension: Sendable {
     }
 
     /// Begins the extension that a start with this file needs, if any. Throws only what another attempt may overcome.
-    static func ifNeeded(atStartWith file: Configuration, _ client: any Brokers) throws(TransportFailure)
-        -> FitExtension?
+    /// It reads the committed rules unless the start has done so already.
+    static func ifNeeded(atStartWith file: Configuration, after known: CommittedRules?, _ client: any Brokers)
+        throws(TransportFailure) -> FitExtension?
     {
         guard file.rules.needsFit else { return nil }
         do throws(TransportFailure) {
-            return try CommittedRules(comparedTo: file, client).needsFitExtension ? FitExtension(for: file) : nil
+            let committed = if let known { known } else { try CommittedRules(comparedTo: file, client) }
+            return committed.needsFitExtension ? FitExtension(for: file) : nil
         } catch {
             if case .retriable = error { throw error }
             // The workers say better why a state cannot be read, and name its repair.
