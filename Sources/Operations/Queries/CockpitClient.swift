@@ -4,6 +4,7 @@ import Config
 import HTTPClient
 import HTTPServer
 import Model
+import Processes
 import Settings
 import Threads
 import Worker
@@ -60,7 +61,7 @@ package struct CockpitClient {
 
     package func send(_ request: HTTPRequest, to sink: Sink? = nil) throws(TextFailure) -> Response {
         guard isReachable else {
-            let commands = configuration.settings.terms.cockpitCommands
+            let commands = Installation.waysToStart(configuration.settings.terms.cockpitService)
             throw TextFailure(
                 text:
                     "cannot reach the cockpit at \(socket): start it (\(commands)), or run this command as a user with permission to open the socket"

@@ -15,6 +15,15 @@ package enum Installation {
 
     /// The unit that runs the daemon, if one does.
     package var unit: String? { self == .units ? "rfmd" : self == .serveUnit ? ServeUnit.name : nil }
+
+    package var backupCommand: String { self == .units ? "systemctl start rfmd-backup" : "rfmd backup" }
+
+    package static var hasSystemd: Bool { access("/run/systemd/system", F_OK) == 0 }
+
+    /// Names the ways in which this machine can start a service, such as `cockpit`.
+    package static func waysToStart(_ service: String) -> String {
+        (hasSystemd ? "systemctl start rfmd-\(service), or " : "") + "rfmd \(service)"
+    }
 }
 
 /// The names in systemd/rfmd-serve.service.

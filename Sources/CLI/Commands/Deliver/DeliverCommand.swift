@@ -101,7 +101,7 @@ struct DeliverCommand {
                 ? NextStep("see why the sender is not running", invocation.suggestedCommand(["status"]))
                 : invocation.startStep(configuration.settings)
         }
-        let isService = invocation.configPath == OptionTable.defaultConfig && access("/run/systemd/system", F_OK) == 0
+        let isService = invocation.configPath == OptionTable.defaultConfig && Installation.hasSystemd
         return isService ? NextStep("start the sender", "systemctl start rfmd-deliver") : step("start the sender")
     }
 

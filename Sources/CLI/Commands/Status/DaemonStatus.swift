@@ -10,6 +10,7 @@ import Hosting
 import Intake
 import Model
 import Options
+import Processes
 import Reporting
 import Supervisor
 import Telemetry
@@ -28,6 +29,7 @@ struct DaemonStatus {
     /// ready.
     var failedChecks: [String]
     private let terms: TransportTerms
+    var installation = Installation.processes
 
     /// `readiness` is the body of /readyz?verbose, which has one line per check.
     init(scrapedAt: Double, metrics: String, readiness: String, terms: TransportTerms = .kafka) {
@@ -154,8 +156,7 @@ struct DaemonStatus {
         }
         if let time = scraped["backup_last_success_timestamp_seconds"] {
             let age = DaemonStatus.formatDuration(nowSeconds - time)
-            let command = Invocation.hasSystemd ? terms.backupCommand : "rfmd backup"
-            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(command)' makes one"])
+            rows.append(["backup", time > 0 ? "\(age) old" : "none yet: '\(installation.backupCommand)' makes one"])
         }
         if scraped["edits_in_force"] ?? 0 > 0 {
             rows.append(["rules", "the file's, with \(counted("edits_in_force", "edit")); see 'rfmd edits'"])

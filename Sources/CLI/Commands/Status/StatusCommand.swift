@@ -144,6 +144,7 @@ struct StatusCommand {
             var status = DaemonStatus(
                 scrapedAt: Double(TrustedClock.monotonic()) / 1_000, metrics: metrics,
                 readiness: try fetch("/readyz?verbose"), terms: settings.terms)
+            status.installation = installation
             status.health = StatusBoard(hasAllServices: false).health(settings)
             // While its daemon is not running, `rfmd serve` answers without metrics.
             guard metrics.contains("rfmd_build_info") || status.isDaemonStopped else {

@@ -17,17 +17,15 @@ extension Invocation {
 
     /// Whether the machine runs systemd, and the configuration is that of rfmd-serve.service.
     var isForServeUnit: Bool {
-        Self.hasSystemd && (configPath == ServeUnit.configPath || isSameFile(configPath, ServeUnit.configPath))
+        Installation.hasSystemd && (configPath == ServeUnit.configPath || isSameFile(configPath, ServeUnit.configPath))
     }
 
     /// Whether the machine runs systemd, and the configuration is that of rfmd.service, which sets `RFMD_CONFIG`.
     private var isForService: Bool {
         let servicePath =
             getenv("RFMD_CONFIG").map { String(cString: $0) } ?? UnitDefaults.configPath ?? OptionTable.defaultConfig
-        return configPath == servicePath && Self.hasSystemd
+        return configPath == servicePath && Installation.hasSystemd
     }
-
-    static var hasSystemd: Bool { access("/run/systemd/system", F_OK) == 0 }
 
     /// Whether this command runs a service that keeps files.
     private var startsService: Bool {

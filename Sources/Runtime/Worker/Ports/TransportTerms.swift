@@ -10,22 +10,20 @@ package struct TransportTerms: Sendable {
     package let daemonCheck: String
     package let receiverCheck: String
     package let harmOfFullDisk: String
-    package let backupCommand: String
-    package let cockpitCommands: String
+    /// The service that usually runs the cockpit.
+    package let cockpitService: String
     /// Whether users are told of brokers, groups, partitions, shards and ACLs.
     package let describesCluster: Bool
 
     package static let kafka = TransportTerms(
         store: "cluster", addressKey: "kafka.bootstrap", connecting: "waiting for the brokers at",
         daemonCheck: "brokers", receiverCheck: "kafka", harmOfFullDisk: "snapshots fail",
-        backupCommand: "systemctl start rfmd-backup", cockpitCommands: "systemctl start rfmd-cockpit, or rfmd cockpit",
-        describesCluster: true)
+        cockpitService: "cockpit", describesCluster: true)
 
     package static let embeddedLog = TransportTerms(
         store: "log", addressKey: "'data'", connecting: "opening",
         daemonCheck: "log", receiverCheck: "log", harmOfFullDisk: "webhooks are refused",
-        backupCommand: "rfmd backup", cockpitCommands: "systemctl start rfmd-serve, or rfmd serve",
-        describesCluster: false)
+        cockpitService: "serve", describesCluster: false)
 
     /// Returns a part of a message or a table that only makes sense on a cluster, or nothing.
     package func clusterDetail<Part: RangeReplaceableCollection>(_ part: Part) -> Part {
