@@ -193,8 +193,8 @@ package struct Configuration: Sendable {
         let clientWarnings = ClientOptions.warnings(settings.kafka.properties.map { ($0.name, $0.value.value) })
             .compactMap {
                 name, message in
-                settings.kafka.properties.first { $0.name == name }.map {
-                    (location: $0.value.location, key: "kafka.properties.\(name)", message: message)
+                settings.kafka[property: name].map {
+                    (location: $0.location, key: "kafka.properties.\(name)", message: message)
                 }
             }
         var noRulesWarnings: [(location: FileLocation, key: String, message: String)] = []

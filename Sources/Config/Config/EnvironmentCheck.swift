@@ -25,8 +25,8 @@ struct EnvironmentCheck {
             }
         }
         for (name, message) in invalid {
-            guard let property = settings.properties.first(where: { $0.name == name }) else { continue }
-            problems.add(property.value.location, "kafka.properties.\(name)", message)
+            guard let property = settings[property: name] else { continue }
+            problems.add(property.location, "kafka.properties.\(name)", message)
         }
         // Properties that are each valid may still conflict, so try creating a client. Skip this check if a secret was
         // not read, because the client would fail for that reason alone.

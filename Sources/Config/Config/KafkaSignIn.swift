@@ -40,8 +40,8 @@ struct KafkaSignIn: Sendable {
     }
 
     var libraryProperties: [(name: String, value: String)] {
-        kafka.properties.map { ($0.name, $0.value.value) }
-            .filter { kafka.newerOIDCProperty != nil || !Self.ownProperties.contains($0.0) }
+        let handledHere = kafka.newerOIDCProperty == nil ? Self.ownProperties : []
+        return kafka.properties.filter { !handledHere.contains($0.name) }.map { ($0.name, $0.value.value) }
     }
 
     /// The names and values of the SASL extensions, in turns.
@@ -55,7 +55,7 @@ struct KafkaSignIn: Sendable {
     private var extensionPairs: [String] {
         let written = kafka[property: Self.prefix + "extensions"]?.value ?? ""
         return written.matches(of: /(?:\\.|[^,\\])+/).map { match in
-            DeferredSecret.withoutPadding(String(match.0).replacing(/\\(.)/) { $0.1 })
+            String(match.0).replacing(/\\(.)/, with: { $0.1 }).withoutPadding
         }.filter { !$0.isEmpty }
     }
 
@@ -104,9 +104,11 @@ extension KafkaSettings {
 
     /// Whether both describe the same clients, apart from the brokers' addresses and the group.
     package func hasClientSettings(of other: KafkaSettings) -> Bool {
-        let sets = [self, other].map { Set($0.properties.map { [$0.name, $0.value.value] }) }
-        return sets[0] == sets[1] && token?.value == other.token?.value
+        propertyValues == other.propertyValues && token?.value == other.token?.value
     }
+
+    /// The names and values, without their order and their places in the file.
+    var propertyValues: Set<[String]> { Set(properties.map { [$0.name, $0.value.value] }) }
 
     fileprivate var mechanism: Located<String>? {
         self[property: "sasl.mechanism"] ?? self[property: "sasl.mechanisms"]

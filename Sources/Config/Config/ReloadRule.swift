@@ -49,9 +49,7 @@ struct ReloadRule: Sendable {
         restart("instance", [.daemon]) { $0.settings.instance?.value },
         restart("data", ServiceName.allCases) { $0.settings.data?.value },
         restart("kafka.bootstrap", ServiceName.allCases) { $0.settings.kafka.bootstrap },
-        restart("kafka.properties", ServiceName.allCases) {
-            Set($0.settings.kafka.properties.map { [$0.name, $0.value.value] })
-        },
+        restart("kafka.properties", ServiceName.allCases) { $0.settings.kafka.propertyValues },
         restart("kafka.token", ServiceName.allCases) { $0.settings.kafka.token?.value },
         restart("kafka.group", [.cockpit, .sender]) { $0.settings.kafka.group },
         restart("schema_registry", [.daemon]) {

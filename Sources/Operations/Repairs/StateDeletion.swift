@@ -144,6 +144,6 @@ extension Configuration {
 
     /// A stopped instance is a static member, which remains in its group for this long.
     package var sessionTimeoutMilliseconds: Int64 {
-        settings.kafka.properties.last { $0.name == "session.timeout.ms" }.flatMap { Int64($0.value.value) } ?? 45_000
+        settings.kafka[property: "session.timeout.ms"].flatMap { Int64($0.value) } ?? 45_000
     }
 }

@@ -11,8 +11,7 @@ package struct BearerToken: Sendable, Equatable {
     /// Reads either the bare token, or JSON with `access_token` and optionally `expires_in` or `expires_at`, in seconds.
     /// `expires_in` counts from `issuedAt`. A JWT also has an expiry of its own, and the earliest one applies.
     package init(parsing text: String, issuedAt: Int64) throws(TextFailure) {
-        var token = String(text.trimmingPrefix(/[\s\u{FEFF}]*/))
-        while token.last?.isWhitespace == true { token.removeLast() }
+        var token = text.withoutPadding
         var expiries: [Int64?] = []
         if token.hasPrefix("{") {
             let fields = Document.reading(Array(token.utf8)) { root in

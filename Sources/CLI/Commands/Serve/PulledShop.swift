@@ -49,7 +49,7 @@ struct PulledShop {
     func writeConfiguration() throws {
         var caller = TerminalAdditionCaller(invocation: invocation, isNewShop: true)
         for (_, kind, title) in Addition.consumerSecrets {
-            caller.knownSecrets[kind] = DeferredSecret.withoutPadding(try caller.readSecret(kind, title: title))
+            caller.knownSecrets[kind] = try caller.readSecret(kind, title: title).withoutPadding
         }
         let shop = try overview(caller.knownSecrets)
         var request = Addition(kind: "woocommerce", isSource: true, configPath: invocation.configPath)

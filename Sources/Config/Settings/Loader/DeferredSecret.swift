@@ -62,19 +62,12 @@ package struct DeferredSecret: Sendable {
                 throw Failure(message: error.text, isUnavailable: path.map { access($0, R_OK) != 0 } ?? true)
             }
         }
-        let scalars = Self.withoutPadding(text).unicodeScalars
+        let scalars = text.withoutPadding.unicodeScalars
         if scalars.isEmpty { throw Failure(message: "is empty") }
         if scalars.contains(where: { [.control, .format].contains($0.properties.generalCategory) }) {
             throw Failure(
                 message: "contains a line break or another control character: it must be one line of plain text")
         }
-        return String(scalars)
-    }
-
-    package static func withoutPadding(_ text: String) -> String {
-        func isPadding(_ scalar: Unicode.Scalar) -> Bool { scalar.properties.isWhitespace || scalar == "\u{FEFF}" }
-        var scalars = text.unicodeScalars.drop(while: isPadding)
-        while scalars.last.map(isPadding) == true { scalars.removeLast() }
         return String(scalars)
     }
 

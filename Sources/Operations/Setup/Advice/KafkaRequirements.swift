@@ -55,7 +55,7 @@ package struct KafkaRequirements {
 
     private var commands: [String] {
         let kafka = configuration.settings.kafka
-        let user = kafka.properties.first { $0.name == "sasl.username" }?.value.value ?? "rfmd"
+        let user = kafka[property: "sasl.username"]?.value ?? "rfmd"
         let server = ShellText.word(kafka.bootstrap)
         let principal = ShellText.word("User:\(user)")
         let outputs = topics.outputs

@@ -17,8 +17,7 @@ extension Configuration {
     private func logCode(forKey key: String) -> LogCode {
         switch key {
         case "kafka.properties.transaction.timeout.ms":
-            let property = settings.kafka.properties.first { $0.name == "transaction.timeout.ms" }
-            let timeout = Int64(property?.value.value ?? "") ?? 0
+            let timeout = Int64(settings.kafka[property: "transaction.timeout.ms"]?.value ?? "") ?? 0
             return timeout < ClientOptions.defaultTransactionTimeout
                 ? .transactionTimeoutShort : .transactionTimeoutLong
         case "kafka.properties.group.protocol": return .groupProtocolOverridden

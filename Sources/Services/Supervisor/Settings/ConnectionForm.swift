@@ -91,7 +91,7 @@ final class ConnectionForm {
             throw Problem(code: .invalid, "this connection has no such field", field: unknown)
         }
         for field in fields {
-            guard let value = values[field.name].map(DeferredSecret.withoutPadding) else { continue }
+            guard let value = values[field.name]?.withoutPadding else { continue }
             try add(value, as: field, allowsPrivateAddresses: settings.cockpit.allowsPrivateAddresses)
         }
     }
