@@ -56,9 +56,11 @@ import Testing
 
     @Test func aPullCountsOnceBesideWebhooksAndExports() throws { try run("woo_setup") }
     @Test func aPullSurvivesWooCommercesTrapsAndFaults() throws { try run("woo_pull") }
-    @Test func aPullCountsEachOrderOrNamesWhatIsMissing() throws { try run("woo_troubles") }
+    @Test func aPullCountsEachOrderOrNamesWhatIsMissing() throws { try run("woo_troubles", "woo_statuses") }
     @Test func aPullEqualsTheLedgerThroughKillsAndOutages() throws { try run("pulling") }
-    @Test func aQueryEqualsTheLedgerOnBothDatabases() throws { try run("sql_pull", "sql_faults", "sql_adding") }
+    @Test func aQueryEqualsTheLedgerOnBothDatabases() throws {
+        try run("sql_pull", "sql_values", "sql_faults", "sql_adding")
+    }
 
     @Test(.enabled(if: ProcessInfo.processInfo.environment["KAFKA_HOME"] != nil, "needs KAFKA_HOME"))
     func anotherDaemonTakesOverAPull() throws { try run("pulling.one_of_two_daemons_polls") }
