@@ -86,6 +86,19 @@ def own_lists_warn_while_opt_outs_may_be_lost(place: Place) -> None:
             expect_text(visit, "#banner", "Do not contact customers yet")
 
 
+def own_token_that_is_not_renewed(place: Place) -> None:
+    troubled = {"problems": problems("token_not_renewed")}
+    for language, width, words in ("en-US", 1280, "cannot renew the sign-in"), ("zh-CN", 390, "无法续期"):
+        with Visit(place, language, width=width) as visit:
+            alter(visit, "operations", lambda answer: answer.update(troubled))
+            visit.open("operations", ".alerts .command")
+            expect_text(visit, "main", words)
+            expect_text(visit, "main", "rfmd status")
+            visit.picture(f"problem-token-{language}")
+            visit.fits()
+            visit.usable()
+
+
 def own_backup_that_has_failed(place: Place) -> None:
     """Overview does not look well, and leads to the reason and the remedy."""
     for language, width, title, badge in (
