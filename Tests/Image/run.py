@@ -48,9 +48,9 @@ def main() -> int:
     if os.geteuid() != 0 or not KAFKA_HOME:
         parser.error("this needs root, and a Kafka distribution in KAFKA_HOME")
     if not options.isolated:
-        build_images(options.quick)
         if with_kubernetes.test_kubernetes in chosen:
             install_control_plane()
+        build_images(options.quick)
         # With only a loopback of their own, the scenarios find the manual's ports free, and can reach nothing else.
         again = [sys.executable, "-B", __file__, "--isolated", *options.words]
         os.execvp("unshare", ["unshare", "--net", "--mount", *again])
