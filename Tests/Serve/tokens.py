@@ -14,7 +14,7 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Harness"))
 
 import group
 from group import NEW_RULES, OLD_RULES, SHARDS
-from issuer import Issuer, documented_properties
+from issuer import Issuer
 from kafka_broker import start_broker
 from processes import is_listening, request, reserve_port, wait_for
 
@@ -28,15 +28,10 @@ def sign_in(shop, properties, token=None, seconds=3_600):
     """With `debug`, librdkafka logs whatever it ever would about a sign-in."""
     issuer.seconds, issuer.is_down, issuer.tokens = seconds, False, []
     kafka = shop.settings["kafka"]
-    kafka["bootstrap"] = f"127.0.0.1:{PORTS['sasl']}"
+    kafka["bootstrap"] = f"127.0.0.1:{PORTS['broker-sasl']}"
     kafka["properties"] |= properties | OAUTH | {"debug": "security,conf"}
     if token:
         kafka["token"] = token
-
-
-def oidc():
-    return documented_properties() | {
-        "sasl.oauthbearer.token.endpoint.url": f"{issuer.url}/token", "sasl.oauthbearer.client.secret": SECRET}
 
 
 def problems(port):
@@ -52,7 +47,7 @@ def check_logs(shop):
 def one_token_lasts_through_snapshots_and_a_handover(shop):
     # With this protocol, a library that knows it would keep the shards of a stopped instance for the whole session.
     long_session = {"session.timeout.ms": 600_000, "max.poll.interval.ms": 600_000}
-    sign_in(shop, oidc() | long_session | {"group.protocol": "consumer"})
+    sign_in(shop, issuer.client_properties | long_session | {"group.protocol": "consumer"})
     first, second = shop.add("rfmd-1"), shop.add("rfmd-2")
     for machine in shop.machines:
         machine.own["snapshots"]["every"] = "1s"
@@ -83,7 +78,7 @@ def one_token_lasts_through_snapshots_and_a_handover(shop):
 
 
 def a_failed_renewal_is_a_problem_and_stops_nothing(shop):
-    sign_in(shop, oidc(), seconds=75)
+    sign_in(shop, issuer.client_properties, seconds=75)
     machine, producer = shop.add("rfmd-1"), shop.producer()
     machine.start()
     expires_at = time.monotonic() + issuer.seconds
@@ -154,18 +149,11 @@ def main(names):
     with tempfile.TemporaryDirectory(prefix="rfmd-tokens-") as name, contextlib.ExitStack() as stack:
         root = pathlib.Path(name)
         issuer = stack.enter_context(Issuer(root, "rfmd", SECRET))
-        plain, sasl = (f"127.0.0.1:{PORTS[each]}" for each in ("broker", "sasl"))
-        settings = issuer.broker_settings | {
-            "listeners": f"PLAINTEXT://{plain},SASL_PLAINTEXT://{sasl},CONTROLLER://127.0.0.1:{PORTS['broker-controller']}",
-            "advertised.listeners": f"PLAINTEXT://{plain},SASL_PLAINTEXT://{sasl}",
-            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-        }
         environment = os.environ | {"KAFKA_HEAP_OPTS": "-Xms512m -Xmx1g", "KAFKA_OPTS": issuer.java_option}
-        overrides = "\n".join(f"{key}={value}" for key, value in settings.items())
-        broker = start_broker(root, PORTS, environment, "broker", overrides)
+        broker = start_broker(root, PORTS, environment, "broker", issuer.broker_overrides(PORTS, "broker"))
         stack.callback(broker.crash)
-        wait_for("the broker", lambda: broker.require_running() or is_listening(PORTS["sasl"]))
-        group.run(SCENARIOS, names, root, plain)
+        wait_for("the broker", lambda: broker.require_running() or is_listening(PORTS["broker-sasl"]))
+        group.run(SCENARIOS, names, root, f"127.0.0.1:{PORTS['broker']}")
 
 
 if __name__ == "__main__":

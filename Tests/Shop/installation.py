@@ -119,6 +119,9 @@ class Installation(Host, abc.ABC):
     def send_again(self, records: list, webhooks: Webhooks) -> None:
         """Brings the records of lost inputs into the present ones."""
 
+    def kafka_settings(self, kafka: dict) -> dict:
+        return kafka | {"properties": {"session.timeout.ms": 10_000}}
+
     def leave_topics(self, successor: object) -> None:
         # The oldest cluster comes last, so that an event takes the place of its copies.
         self.former_events = self.topics.read(list(ERP_EVENTS.values())) + self.former_events
@@ -171,7 +174,7 @@ class Installation(Host, abc.ABC):
         # would hold the win-backs of the next scene for up to ten minutes.
         settings = self.with_addresses(self.settings | keys | {"partitions": self.partitions})
         if "kafka" in settings:
-            settings["kafka"]["properties"] = {"session.timeout.ms": 10_000}
+            settings["kafka"] = self.kafka_settings(settings["kafka"])
         settings.setdefault("snapshots", {})
         for section, overrides in self.overrides.items():
             settings.setdefault(section, {}).update(overrides)

@@ -87,7 +87,7 @@ def read_topics_anew(site: Installation) -> None:
         site.report.leave_out("rfmd init, which samples only topics on Kafka")
         return
     topics = "--topic webhooks.shopify --topic webhooks.segment"
-    status, text = site.execute(f"rfmd init - --name anew --brokers {site.settings['kafka']['bootstrap']} {topics}")
+    status, text = site.execute(f"rfmd init - --name anew --brokers {site.open_address} {topics}")
     formats = re.findall(r"(?m)^    (format: .*|fields:|events:|unfinished:)", text)
     is_right = status == 0 and formats == ["format: shopify", "format: segment"] and text.count("That makes") == 2
     site.report.add("init", [] if is_right else [text])

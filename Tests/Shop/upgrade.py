@@ -33,6 +33,8 @@ def install_old_release(site: Installation, audit: Audit) -> None:
     if not OLD_BINARY.exists():
         raise FileNotFoundError(f"{OLD_BINARY} is missing: run 'make released'")
     site.install(OLD_BINARY)
+    # That release leaves OIDC to librdkafka, which lacks it on Debian 12.
+    site.uses_tokens = False
     site.read_page(subprocess.check_output(["git", "-C", ROOT, "show", OLD_PAGE], text=True))
     site.overrides["cockpit"] |= {"uploads": True, "alerts": True}
     audit.skipped = NEW_CHECKS

@@ -4,12 +4,13 @@ import base64
 import http.server
 import json
 import pathlib
+import re
 import subprocess
 import threading
 import time
 import uuid
+from collections.abc import Mapping
 
-import yaml
 from processes import ROOT
 
 AUDIENCE = "kafka"
@@ -18,7 +19,7 @@ AUDIENCE = "kafka"
 def documented_properties() -> dict[str, object]:
     """Returns Kafka's properties for OIDC as the manual has them."""
     (block,) = (text for text in (ROOT / "docs/operate/secure.md").read_text().split("```") if "method: oidc\n" in text)
-    return yaml.safe_load(block.removeprefix("yaml"))["kafka"]["properties"]
+    return dict(re.findall(r"(?m)^    ([a-z.]+): (.+)$", block))
 
 
 def encoded(data: bytes) -> str:
@@ -29,6 +30,7 @@ class Issuer(http.server.ThreadingHTTPServer):
     def __init__(self, folder: pathlib.Path, client: str, secret: str) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
         self.url, self.key, self.client = f"http://127.0.0.1:{self.server_address[1]}", folder / "issuer.pem", client
+        self.secret = secret
         self.authorization = "Basic " + base64.b64encode(f"{client}:{secret}".encode()).decode()
         self.seconds, self.is_down, self.refusals = 15, False, 0
         self.tokens: list[str] = []
@@ -48,16 +50,33 @@ class Issuer(http.server.ThreadingHTTPServer):
             "sasl.oauthbearer.expected.audience": AUDIENCE, "sasl.oauthbearer.clock.skew.seconds": "0",
         }
 
+    def broker_overrides(self, ports: Mapping[str, int], name: str) -> str:
+        """Gives the broker NAME a second listener, on the port NAME-sasl, which asks for this issuer's tokens."""
+        plain, sasl, controller = (f"127.0.0.1:{ports[name + suffix]}" for suffix in ("", "-sasl", "-controller"))
+        settings = self.broker_settings | {
+            "listeners": f"PLAINTEXT://{plain},SASL_PLAINTEXT://{sasl},CONTROLLER://{controller}",
+            "advertised.listeners": f"PLAINTEXT://{plain},SASL_PLAINTEXT://{sasl}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
+        }
+        return "\n".join(f"{key}={value}" for key, value in settings.items())
+
+    @property
+    def client_properties(self) -> dict[str, object]:
+        """These are the manual's, for that listener."""
+        return documented_properties() | {
+            "security.protocol": "sasl_plaintext", "sasl.oauthbearer.token.endpoint.url": f"{self.url}/token",
+            "sasl.oauthbearer.client.secret": self.secret}
+
     @property
     def java_option(self) -> str:
         return f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={self.url}/keys"
 
-    def keys(self) -> dict:
+    def keys(self) -> dict[str, object]:
         output = subprocess.check_output(["openssl", "rsa", "-in", self.key, "-noout", "-modulus"], text=True)
         modulus = encoded(bytes.fromhex(output.strip().removeprefix("Modulus=")))
         return {"keys": [{"kty": "RSA", "kid": "only", "alg": "RS256", "use": "sig", "n": modulus, "e": "AQAB"}]}
 
-    def token(self) -> dict:
+    def token(self) -> dict[str, object]:
         now = int(time.time())
         claims = {"iss": self.url, "aud": AUDIENCE, "sub": self.client, "iat": now, "exp": now + self.seconds}
         claims["jti"] = uuid.uuid4().hex
@@ -69,6 +88,8 @@ class Issuer(http.server.ThreadingHTTPServer):
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
+    server: Issuer
+
     def do_GET(self) -> None:
         self.answer(200, self.server.keys())
 
@@ -81,7 +102,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.refusals += 1
         self.answer(401, {"error": "invalid_client"})
 
-    def answer(self, status: int, content: dict) -> None:
+    def answer(self, status: int, content: Mapping[str, object]) -> None:
         body = json.dumps(content).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
@@ -89,5 +110,5 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def log_message(self, *arguments: object) -> None:
+    def log_message(self, format: str, *arguments: object) -> None:
         pass
