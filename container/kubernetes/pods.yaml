@@ -28,10 +28,10 @@ spec:
       containers:
         - name: rfmd
           image: rfmd
-          # Allow 3Gi for each million customers who order monthly. Half of that is for a refit.
+          # This suits half a million customers who order monthly. The room above the request is for a refit.
           resources:
             requests: { cpu: 250m, memory: 1536Mi }
-            limits: { memory: 1536Mi }
+            limits: { memory: 3Gi }
           ports:
             - { name: metrics, containerPort: 9469 }
           livenessProbe:
