@@ -145,7 +145,7 @@ import Testing
             engineNumber: 1, ladders: [], warnings: [WarningSource(name: "w", severity: .low, rule: "recency > 1")],
             halfLives: [1_000, 2_000], zone: .utc, clockMode: .wall, maxFuture: 0,
             money: MoneyRules(currency: "EUR", exponent: 2), mappings: [.native(topic: "t")])
-        let (edition, corrections) = (bytes("0b00 01000000 05"), bytes("0f00 00000000"))
+        let (edition, corrections) = (bytes("0b00 01000000 06"), bytes("0f00 00000000"))
         version.playbooks = [PlaybookSource(name: "call", trigger: .warning("w"))]
         #expect(version.encoded.suffix(edition.count) == edition[...])
         version.playbooks.append(PlaybookSource(name: "sale", trigger: .once(1_796_000_000_000)))

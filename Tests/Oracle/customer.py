@@ -261,9 +261,15 @@ class Customer:
     pending: dict = field(default_factory=dict)
     pending_order: object = None
     first_pending: int = None                      # when the earliest of the replaced pending orders was placed
+    has_only_opt_out: bool = False                 # no other record has named them, so their moves are muted
     rolled_up_days: int = 0
     now: int = None                                # when the last decision was taken
     instants: list = field(default_factory=list)   # after it, when time alone may change something
+
+    def become_known(self):
+        """Somebody of whom only an opt-out was known is placed anew, like a new customer."""
+        if self.has_only_opt_out:
+            self.has_only_opt_out, self.rungs, self.pending = False, {}, {}
 
     def last_paid(self):
         """Returns when the latest order that was ever paid was placed, or None."""

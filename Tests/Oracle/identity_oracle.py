@@ -286,6 +286,7 @@ class IdentityOracle(PlaybookOracle):
                 self._report(facts, MERGE, SKIPPED, fields, reason)
 
     def _unite(self, old: Customer, survivor: Customer) -> None:
+        survivor.become_known()
         name, tags = survivor.id, self.portraits[survivor.id].tags
         records = self.records[old.id] + self.records[name]
         records += [(event, self.clock) for event in self._ties(old, survivor)]

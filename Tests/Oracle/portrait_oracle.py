@@ -150,6 +150,17 @@ class PortraitOracle(Oracle):
             if customer:
                 self._decide_now(customer, NO_EVENT, event.backfill)
 
+    def _store(self, customer, event):
+        values = {name: value for name, value in event.attributes.items() if value is not None and name != "email"}
+        says_only_no = event.kind == "profile" and values and all(
+            self.kinds[name] == "consent" and value is False for name, value in values.items())
+        if not says_only_no:
+            self.reached["record after only an opt-out"] += customer.has_only_opt_out
+            customer.become_known()
+        elif customer.id not in self.customers:
+            customer.has_only_opt_out = True
+        super()._store(customer, event)
+
     # Each handler returns whether the event was new, like the one that it overrides.
     def _profile(self, customer, event):
         return self._collect(customer, event, True)

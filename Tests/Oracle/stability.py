@@ -54,7 +54,7 @@ class Stability:
         """Returns the customer's rung, and whether a move there is muted.
 
         Calls `announce(verb, effective_at, fields)` for each event about a pending downgrade."""
-        is_muted = muting.covers(self.named_ladders)
+        is_muted = muting.covers(self.named_ladders) or customer.has_only_opt_out
         rung = self._first_match(facts)
         if self.name in customer.rungs:
             current = self.names.index(customer.rungs[self.name])
@@ -63,6 +63,8 @@ class Stability:
                 rung, is_muted = self._wait(customer, facts, current, rung, is_muted, announce)
             if is_muted and rung != current:
                 muting.ladders.add(self.name)
+        elif is_muted:
+            muting.ladders.add(self.name)
         return rung, is_muted
 
     def start_of_grace(self, facts, is_muted):

@@ -13,8 +13,10 @@ package enum Edition: UInt8, Comparable, Sendable {
     case fourth
     /// Release 0.7.0.
     case fifth
+    /// Release 0.8.0.
+    case sixth
 
-    package static let current = Edition.fifth
+    package static let current = Edition.sixth
 
     package static func < (left: Edition, right: Edition) -> Bool { left.rawValue < right.rawValue }
 }

@@ -46,7 +46,7 @@ extension Engine {
             ordinal = addCustomer(input.customer, hash: hash, seenAt: input.occurredAt)
             wasVisitor = visitors != nil && adoptVisitor(input.customer, as: ordinal, for: input)
             if input.kind == .profile && !wasVisitor {
-                portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal)
+                portraits.insert(firstMark(of: input), at: 0, of: ordinal)
             }
         }
         let row = table.row(ordinal)
@@ -75,6 +75,7 @@ extension Engine {
                 profileMarks?.insert(ordinal)
             }
             if followsOnlyRefunds { row.pointee.lastEvent = input.occurredAt }
+            if followsOnlyProfiles && !saysOnlyNo(input) { endOnlyOptOut(ordinal, row) }
             if followsOnlyProfiles || input.kind == .profile {
                 updateProfileTimes(input, ordinal, row, followsOnlyProfiles: followsOnlyProfiles)
             }

@@ -34,10 +34,12 @@ extension Engine {
         // These point into memory that `rules` owns, without reference counting. That is safe because the engine keeps
         // `rules` alive.
         let (table, constants) = (rules.decisions, rules.constants)
+        let mutesMoves = hasOnlyOptOut(ordinal, row)
         for ladder in 0..<table.ladders.count {
             let code = table.ladders[ladder]
             var placement = code.decide(features, constants)
             var decision = inheritedCauses.decision(forRulesNaming: code.namedLadders, decision)
+            if mutesMoves { decision.mute = .backfill }
             let before = row.pointee.rung(ladder)
             if code.delaysDowngrades && (Int(before) != placement.rung || code.grace > 0) {
                 decision = delayDowngrade(&placement, on: ladder, row, features, decision)

@@ -96,6 +96,7 @@ extension Engine {
         row.pointee.firstSeen = min(row.pointee.firstSeen, moved.firstSeen)
         if (theirs, moved.lastEvent) > (own, row.pointee.lastEvent) { row.pointee.lastEvent = moved.lastEvent }
         if max(own, theirs) == 0 { row.pointee.lastEvent = row.pointee.firstSeen }
+        if own == 0 { endOnlyOptOut(ordinal, row) }
         if own == 0 && theirs > 0 { portraits.remove(0..<1, of: ordinal) }
         if isNew && theirs == 0 { portraits.insert(PortraitItem(.onlyProfiles), at: 0, of: ordinal) }
     }

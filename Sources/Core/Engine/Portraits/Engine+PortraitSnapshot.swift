@@ -58,7 +58,8 @@ extension Engine {
     static func isValid(_ item: PortraitItem, _ rules: Ruleset) -> Bool {
         let (field, value) = (Int(item.field), item.value)
         switch item.kind {
-        case .onlyProfiles, .anonymous: return field == 0 && value == 0
+        case .onlyProfiles: return field == 0 && (value == 0 || value == Engine.onlyOptOut)
+        case .anonymous: return field == 0 && value == 0
         case .statement: return rules.consentFields.contains(field) && ConsentStatement(item) != nil
         case .withheld: return rules.consentFields.contains(field) && value == 0
         case .tags: return field == 0 && value > 0 && value >> rules.tags.count == 0

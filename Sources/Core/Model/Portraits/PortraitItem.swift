@@ -7,7 +7,7 @@
 package struct PortraitItem: BitwiseCopyable, Sendable {
     /// Items are sorted by kind first, with the order values last.
     package enum Kind: UInt8, BitwiseCopyable, Sendable {
-        /// Marks a customer who has appeared only in `profile` events.
+        /// Marks a customer who has appeared only in `profile` events. `value` is 1 if those were all opt-outs.
         case onlyProfiles
         /// Bit n of `value` is set if the customer has tag n.
         case tags
