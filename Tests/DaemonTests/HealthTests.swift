@@ -80,6 +80,16 @@ import Testing
         #expect(ids == ["4 problem-4-raised", "10 problem-4-resolved"])
     }
 
+    @Test func anEpisodeOfAnEarlierReleaseLastsUntilItsKindIsGone() {
+        let paused = HealthProblem(.destinationPaused, about: "erp", "down", remedy: "look")
+        let ill = ShopHealth(daemon: .success(ServiceStatus(problems: [paused])))
+        let well = ShopHealth(daemon: .success(ServiceStatus()))
+        let old = OpenAlert(name: "problem/destination_paused", raisedAt: 1, ladder: nil, rung: "destination_paused")
+        let open = AlertDecision(open: [old], ill, earlier: ill, source: "/", now: 9).open
+        #expect(open.map(\.name) == [old.name, "problem/destination_paused/erp"])
+        #expect(AlertDecision(open: open, well, earlier: well, source: "/", now: 10).open == [])
+    }
+
     @Test func aSeparateServiceThatStopsRespondingIsAProblem() throws {
         let (board, listen) = (StatusBoard(hasAllServices: false), "127.0.0.1:\(try reservePort())")
         var settings = Settings()

@@ -68,7 +68,7 @@ extension Configuration {
             events: chosen.ladders.map(outputs.topic(ofLadder:)) + others.filter(\.0).map(\.1),
             ladders: possibleLadders.map { outputs.topic(ofLadder: $0.name) }
                 + (settings.tags.isEmpty && !settings.cockpit.allowsEditing ? [] : [outputs.tags]),
-            actions: takesActions(written) ? outputs.actions : nil)
+            actions: takesActions(written) ? outputs.actions : nil, alerts: chosen.hasAlerts ? outputs.alerts : nil)
     }
 
     /// An edit can route a playbook to any destination but a table.

@@ -28,7 +28,7 @@ package struct Destination: Sendable, Equatable {
     package var headers: [String: Secret] = [:]
     package var method = "POST"
     package var body: BodyTemplate?
-    /// The operator's own address or number, which gets the samples of a webhook with a body.
+    /// The operator's own address or number, which gets the samples of a kind that reaches customers.
     package var testAddress: String?
     /// The marketing system's API key.
     package var key: Secret?

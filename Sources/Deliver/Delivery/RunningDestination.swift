@@ -47,6 +47,10 @@ package final class RunningDestination: DestinationRunner {
     package struct Status: Sendable {
         package var counts = QueueCounts()
         package var deliveredActions: [DeliveredActions] = []
+        package var undeliveredActions: [UndeliveredActions] = []
+        package var drought: Drought?
+        package var held: HeldMessages?
+        fileprivate var hold: Hold?
         package var pause: Pause?
         package var retryReason: String?
         /// When the oldest undelivered message was queued, in ms.
@@ -111,6 +115,9 @@ package final class RunningDestination: DestinationRunner {
         do throws(DatabaseFailure) {
             (status.counts, status.oldestQueuedAt) = (try queue.counts(), try queue.oldestQueuedAt(now: clock.now()))
             status.deliveredActions = try queue.deliveredActions()
+            status.undeliveredActions = try queue.undeliveredActions()
+            status.drought = try queue.drought(now: clock.now())
+            status.held = try queue.heldMessages(under: status.hold, now: clock.now())
             status.lostAt = try queue.value(of: .lostAt)
             (status.gapAt, status.syncLostAt) = (try queue.value(of: .gapAt), try queue.value(of: .syncLostAt))
         } catch { status.queueProblem = error.text }
@@ -173,8 +180,9 @@ package final class RunningDestination: DestinationRunner {
             while senderThread.shouldRun && clock.isHeld == isLeapHeld {
                 try sender.step()
                 let (pause, reason, problem) = (sender.pause, sender.retryReason, sender.lookupProblem)
-                state.withLock {
+                state.withLock { [hold = sender.activeHold] in
                     ($0.pause, $0.retryReason, $0.lookupProblem, $0.queueProblem) = (pause, reason, problem, nil)
+                    $0.hold = hold
                 }
             }
             try sender.finish(within: RunningDestination.drainTime)

@@ -17,12 +17,18 @@ package struct DestinationTopics: Sendable, Equatable {
     package var ladders: [String]
     /// The actions topic, if any playbook arm (variant) is routed to this destination.
     package var actions: String?
+    /// The topic of alerts, if it is among `events`.
+    package var alerts: String?
     /// Whether no arm is routed here any more, so that `actions` is read only for the withdrawals of earlier actions.
     package var readsOnlyWithdrawals = false
 
-    package init(events: [String], ladders: [String], actions: String? = nil) {
-        (self.events, self.ladders, self.actions) = (events, ladders, actions)
+    package init(events: [String], ladders: [String], actions: String? = nil, alerts: String? = nil) {
+        (self.events, self.ladders, self.actions, self.alerts) = (events, ladders, actions, alerts)
     }
+
+    /// Whether the topic is read even if the queue is full. Otherwise, the actions in a full queue could never be sent,
+    /// because a withdrawal might be among the unread records. And nobody would hear why the queue is full.
+    func isUrgent(_ topic: String) -> Bool { topic == actions || topic == alerts }
 }
 
 /// Only one thread may use a feed. After an error, the feed must be replaced, and the new one resumes from the queue.
@@ -107,13 +113,9 @@ final class TopicFeed {
             guard let tail else { return }
             try tail.poll()
             let room = destination.queueLimit - Int(destination.fill(counts))
-            // Actions are read even if the queue is full. Otherwise, the actions in a full queue could never be sent,
-            // because a withdrawal might be among the unread records.
-            let actions = try read(tail, isActions: true, limit: TopicFeed.recordsPerStep)
-            let events = try read(tail, isActions: false, limit: min(room, TopicFeed.recordsPerStep))
-            if room > 0 || !actions.isIdle {
-                result = (actions.queued + events.queued, actions.isIdle && events.isIdle)
-            }
+            let urgent = try read(tail, isUrgent: true, limit: TopicFeed.recordsPerStep)
+            let events = try read(tail, isUrgent: false, limit: min(room, TopicFeed.recordsPerStep))
+            if room > 0 || !urgent.isIdle { result = (urgent.queued + events.queued, urgent.isIdle && events.isIdle) }
             for partition in offsets.keys where partition.topic == topics.actions && backlog[partition.topic] == nil {
                 if let time = tail.caughtUpAt(partition) { endsReadAt[partition] = time }
             }
@@ -203,12 +205,12 @@ final class TopicFeed {
         if !next.isEmpty { tail = try TopicTail(ports, from: next) }
     }
 
-    private func read(_ tail: TopicTail, isActions: Bool, limit: Int) throws -> (queued: Int, isIdle: Bool) {
+    private func read(_ tail: TopicTail, isUrgent: Bool, limit: Int) throws -> (queued: Int, isIdle: Bool) {
         var (entries, skipped) = ([DeliveryQueue.Entry](), 0)
         hasLateRecord = false
         func end(_ partition: TopicPartition) -> Int64 { backlog[partition.topic].map { $0[partition] ?? 0 } ?? .max }
         var reached = try tail.read(
-            limit: limit, where: { ($0.topic == topics.actions) == isActions && offsets[$0] ?? 0 < end($0) },
+            limit: limit, where: { topics.isUrgent($0.topic) == isUrgent && offsets[$0] ?? 0 < end($0) },
             body: { record, partition in
                 // `checkTopics` rewinds the tail to the records beyond a backlog.
                 if record.offset >= end(partition) { return }

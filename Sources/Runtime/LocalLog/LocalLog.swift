@@ -113,6 +113,10 @@ package struct LocalLog: Brokers {
 
     package func producer(name: String) throws(TransportFailure) -> any PlainSink { LocalPlainSink(try open()) }
 
+    package func alertProducer() throws(TransportFailure) -> any PlainSink {
+        LocalPlainSink(try open(), usesReserve: true)
+    }
+
     package func confirmingProducer(timeout: Int64) -> any ConfirmingSink { LocalConfirmingSink(self) }
 
     package func transactionalProducer(name: String, messageBytes: Int) throws(TransportFailure) -> any TransactionSink

@@ -158,7 +158,7 @@ final class AlertPublisher: Sendable {
     private func publish(_ store: AlertStore) throws {
         while thread.shouldRun, let record = try store.oldestUnconfirmed() {
             let header = RecordHeader("content-type", "application/cloudevents+json; charset=UTF-8")
-            try client.write([(Array(record.key.utf8), record.value)], to: topic, headers: [header])
+            try client.write([(Array(record.key.utf8), record.value)], to: topic, headers: [header], isAlert: true)
             try store.confirmOldest()
         }
     }

@@ -60,12 +60,12 @@ extension PulledOrderStore {
             ) { ShellText.escaped(String($0.text(0).prefix(64))) }
             let list = ids.isEmpty ? "" : " (\(ids.joined(separator: ", "))\(ids.count < count ? " and others" : ""))"
             let text = "rfmd cannot count \(count.counted("order")) of '\(topic)'\(list): \(reason)"
-            problems.append(HealthProblem(.ordersNotCounted, text, remedy: Self.remedy(for: outcome)))
+            problems.append(HealthProblem(.ordersNotCounted, about: topic, text, remedy: Self.remedy(for: outcome)))
         }
         let others = groups.dropFirst(Self.shownReasons).reduce(0) { $0 + $1.count }
         if others == 0 { return problems }
         let text = "rfmd cannot count \(others.counted("order")) of '\(topic)' for other reasons"
-        return problems + [HealthProblem(.ordersNotCounted, text, remedy: Self.remedy(for: .rejected))]
+        return problems + [HealthProblem(.ordersNotCounted, about: topic, text, remedy: Self.remedy(for: .rejected))]
     }
 
     private static func remedy(for outcome: OrderOutcome?) -> String {

@@ -177,7 +177,8 @@ final class SourcePoller {
             remedy += "; the next attempt is at \(time), or at once after 'rfmd reload'"
         }
         return HealthProblem(
-            .pullFailed, "rfmd cannot \(verb) the orders of '\(status.topic)': \(failure.text)", remedy: remedy)
+            .pullFailed, about: status.topic, "rfmd cannot \(verb) the orders of '\(status.topic)': \(failure.text)",
+            remedy: remedy)
     }
 
     // MARK: Polls

@@ -98,7 +98,7 @@ final class WebhookWatch: Sendable {
         var problems: [HealthProblem] = Set(state.routes.map(\.topic)).sorted().compactMap { topic in
             guard let count = state.creations[topic], count >= Self.maxCreations else { return nil }
             return HealthProblem(
-                .ordersNotUpdated,
+                .ordersNotUpdated, about: topic,
                 "'\(topic)' has had \(count) new orders but no update, so later payments and refunds are missing",
                 remedy: "set the shop's webhook for order.updated to Active, and \(catchUp)")
         }

@@ -45,14 +45,18 @@ struct DeliveryEndpoints {
     var problems: [HealthProblem] {
         let remedy = "'rfmd deliver status' says why, and what to do"
         let paused = statuses.filter { $0.problem != nil }.map {
-            $0.missingSecret?.problem
-                ?? HealthProblem(.destinationPaused, "the destination '\($0.name)' is \($0.state)", remedy: remedy)
+            $0.missingSecret?.problem.about($0.name)
+                ?? HealthProblem(
+                    .destinationPaused, about: $0.name, "the destination '\($0.name)' is \($0.state)", remedy: remedy)
         }
         let orphaned = orphans.map {
             let text = "messages wait for the destination '\($0.destination)', which is no longer configured"
-            return HealthProblem(.messagesOrphaned, text, remedy: "run 'rfmd deliver move' or 'rfmd deliver discard'")
+            return HealthProblem(
+                .messagesOrphaned, about: $0.destination, text,
+                remedy: "run 'rfmd deliver move' or 'rfmd deliver discard'")
         }
-        return paused + statuses.flatMap(\.omissions) + orphaned + clockProblems + .ofKafkaToken
+        let undelivered = statuses.compactMap(\.droughtProblem) + statuses.flatMap(\.omissions)
+        return paused + undelivered + orphaned + clockProblems + .ofKafkaToken
     }
 
     var metrics: String {

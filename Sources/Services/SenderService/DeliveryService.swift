@@ -303,6 +303,7 @@ package final class DeliveryService: Sendable {
                 oldestSeconds: running?.oldestQueuedAt.map { max(0, now - $0) / 1_000 },
                 fill: running.map { destination.fill($0.counts) } ?? 0, queueLimit: destination.queueLimit,
                 lostAt: running?.lostAt, responses: slot.log.responses, actions: running?.deliveredActions ?? [],
+                undelivered: running?.undeliveredActions ?? [], drought: running?.drought, held: running?.held,
                 missingSecret: slot.configured.missingSecret,
                 omissions: running.map { omissions(of: destination, $0) } ?? [])
         }

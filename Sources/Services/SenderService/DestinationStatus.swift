@@ -24,6 +24,9 @@ package struct DestinationStatus: Sendable {
     var lostAt: Int64?
     var responses: [String: Int64] = [:]
     package var actions: [DeliveredActions] = []
+    package var undelivered: [UndeliveredActions] = []
+    package var drought: Drought?
+    package var held: HeldMessages?
     var missingSecret: MissingSecret?
     /// What the receiver may never get, because an earlier sender's work was not continued.
     var omissions: [HealthProblem] = []
@@ -37,9 +40,29 @@ package struct DestinationStatus: Sendable {
         actions.reduce((0, 0)) { ($0.0 + $1.skippedAgain, $0.1 + $1.skippedCap) }
     }
 
-    /// Describes the state if it needs attention. Throttling is not a problem, because it ends on its own.
+    /// Describes the state if it fails the readiness. Throttling does not, but may become a `drought`.
     var problem: String? {
         ["ok", "throttled", Self.standby].contains(state) ? nil : state + (reason.map { ": \($0)" } ?? "")
+    }
+
+    /// A pause says better why nothing is accepted.
+    package var droughtProblem: HealthProblem? {
+        let review = "'rfmd deliver list \(name)' shows the messages"
+        let discard = "to give them up, run 'rfmd deliver discard \(name) --all'"
+        switch drought {
+        case .noAddresses?:
+            return HealthProblem(
+                .addressesMissing, about: name,
+                "the last \(Drought.addresslessLimit) messages for the destination '\(name)' were not sent, because their customers have no address",
+                remedy: "import the customers' addresses, and run 'rfmd deliver retry \(name) --all'; \(discard)")
+        case .nothingAccepted(let since, let status)? where problem == nil:
+            let answer = status.map { "its last answer was HTTP \($0)" } ?? "its last request got no answer"
+            return HealthProblem(
+                .nothingDelivered, about: name,
+                "the destination '\(name)' has accepted nothing since \(CivilTime.text(since)), and \(answer)",
+                remedy: "check the account and its quota at the receiver; \(review); \(discard)")
+        default: return nil
+        }
     }
 
     package static func json(_ statuses: [DestinationStatus], orphans: [OrphanedMessages], isActive: Bool? = nil)
@@ -53,7 +76,13 @@ package struct DestinationStatus: Sendable {
                 "delivered":\($0.count),"skipped_again":\($0.skippedAgain),"skipped_cap":\($0.skippedCap)}
                 """
             }
-            let ending = actions.isEmpty ? "" : ",\"actions\":[\(actions.joined(separator: ","))]"
+            var ending = actions.isEmpty ? "" : ",\"actions\":[\(actions.joined(separator: ","))]"
+            let undelivered = status.undelivered.map {
+                "{\"playbook\":\($0.playbook.quotedJSON),\"cause\":\"\($0.cause.rawValue)\",\"count\":\($0.count)}"
+            }
+            if !undelivered.isEmpty { ending += ",\"undelivered\":[\(undelivered.joined(separator: ","))]" }
+            if let held = status.held { ending += ",\"held\":\(held.count),\"held_for\":\"\(held.cause.rawValue)\"" }
+            if let kind = status.droughtProblem?.kind { ending += ",\"problem\":\"\(kind.rawValue)\"" }
             return """
                 {"name":\(status.name.quotedJSON),"kind":"\(status.kind)","state":\(status.state.quotedJSON),\
                 "reason":\(status.reason?.quotedJSON ?? "null"),"counts":{\(counts.joined(separator: ","))},\
@@ -94,12 +123,13 @@ extension HealthProblem {
             ways.append("to send only each customer's present state, run 'rfmd deliver sync \(name)'")
         }
         ways.append("to do without them, run 'rfmd deliver retry \(name)'")
-        self.init(.messagesMissed, text, remedy: ways.joined(separator: "; "))
+        self.init(.messagesMissed, about: name, text, remedy: ways.joined(separator: "; "))
     }
 
     init(unfinishedSyncOf name: String) {
         let text = "the sync of the destination '\(name)' was unfinished when another sender took over"
         self.init(
-            .messagesMissed, text, remedy: "run 'rfmd deliver sync \(name)' again, on the active sender's machine")
+            .messagesMissed, about: name, text,
+            remedy: "run 'rfmd deliver sync \(name)' again, on the active sender's machine")
     }
 }

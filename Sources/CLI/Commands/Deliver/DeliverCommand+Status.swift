@@ -59,6 +59,10 @@ extension DeliverCommand {
                     "\(status.name): skipped because accounts share an inbox, or a paused campaign had reached them: "
                         + "\(again) for a campaign that they had already received, and \(cap) for the contact cap\n")
             }
+            if let held = status.held {
+                printOut("\(status.name): rfmd holds \(held.count.counted("message")): \(held.cause.reason)\n")
+            }
+            if let problem = status.droughtProblem { printOut(problem.line + "\n") }
             if status.isFull {
                 printOut("\(status.name): the queue is full, so newer events are waiting in their topics\n")
             }
@@ -89,6 +93,7 @@ extension DeliverCommand {
         try queue.explainingFailure { () throws(DatabaseFailure) in
             (status.counts, status.actions) = (try queue.counts(), try queue.deliveredActions())
             status.oldestSeconds = try queue.oldestQueuedAt(now: now).map { max(0, now - $0) / 1_000 }
+            (status.undelivered, status.drought) = (try queue.undeliveredActions(), try queue.drought(now: now))
             if try queue.value(of: .goneAt) != nil { status.state = "gone" }
         }
     }
@@ -107,6 +112,11 @@ extension DeliverCommand {
                 statuses[index].state = node.text(of: "state") ?? "unknown"
                 statuses[index].reason = node.text(of: "reason")
                 statuses[index].lag = node.text(of: "lag").flatMap { Int64($0) }
+                if let count = node.member("held")?.integer,
+                    let cause = node.text(of: "held_for").flatMap(HeldMessages.Cause.init)
+                {
+                    statuses[index].held = HeldMessages(count: Int64(count), cause: cause)
+                }
                 // A table has no queue, so only the sender knows its counts.
                 guard statuses[index].kind == KindName.postgres.rawValue, let counts = node.member("counts") else {
                     continue

@@ -147,7 +147,8 @@ struct DeliverCommand {
         }
         let now = TrustedClock.systemClocks().real
         try check(destination.sendSample(to: address, now: now), from: destination, type: .test)
-        printOut("\(name) accepted a sample event for the customer \(address ?? Destination.sampleCustomer).\n")
+        let recipient = address ?? destination.testAddress ?? Destination.sampleCustomer
+        printOut("\(name) accepted a sample event for the customer \(recipient).\n")
         // If an arm (variant) of a playbook (automated campaign) sends its actions here, test an action too.
         if let (route, parameters) = firstArm(sendingTo: name) {
             // Wait before the second sample, because a chat bot accepts at most one message a second.

@@ -162,7 +162,12 @@ extension Database {
     func removeActions(
         _ numbers: [Int64], _ counts: inout QueueCounts, outcome: (Int64) -> WritableKeyPath<QueueCounts, Int64>
     ) throws(DatabaseFailure) {
-        for number in numbers { try run("DELETE FROM actions WHERE number = ?", .number(number)) }
+        for number in numbers {
+            let isOpen = try self.number("SELECT state < 3 FROM messages WHERE number = ?", .number(number)) == 1
+            if isOpen && outcome(number) == \.expired { try countUndelivered(number, as: .expired) }
+            try run("DELETE FROM undelivered_now WHERE number = ?", .number(number))
+            try run("DELETE FROM actions WHERE number = ?", .number(number))
+        }
         try removeMessages(numbers, &counts) { number, _ in outcome(number) }
     }
 

@@ -10,6 +10,8 @@ struct ContactResolver {
         var ready: [DeliveryQueue.Claimed] = []
         /// The outcomes of the messages that cannot be sent now.
         var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
+        /// For each message that needs an address and is not postponed, whether its customer has one.
+        var hasAddress: [Bool] = []
     }
 
     private enum Decision {
@@ -68,10 +70,14 @@ struct ContactResolver {
 
         for (item, event) in wanted {
             switch decide(item, event, answer, now: now) {
-            case .send(let message): result.ready.append((item.claim, message))
+            case .send(let message):
+                result.ready.append((item.claim, message))
+                result.hasAddress.append(true)
             case .settle(let outcome):
                 result.outcomes.append((item.claim, outcome))
-                if case .refused(let reason) = outcome { report(.setAside(reason: reason)) }
+                guard case .refused(let reason, let cause) = outcome else { continue }
+                report(.setAside(reason: reason))
+                if cause == .noAddress { result.hasAddress.append(false) }
             }
         }
         return result
@@ -116,10 +122,11 @@ struct ContactResolver {
         }
         if (reachesCustomers || claim.isAction) && !destination.mayContact(found.consents ?? event.consents, for: event)
         {
-            return .settle(isMarketing ? .refused("the customer has refused consent") : .skipped)
+            return .settle(
+                isMarketing ? .refused("the customer has refused consent", cause: .consent) : .skippedForConsent)
         }
         guard found.contact != nil || claim.isWithdrawal else {
-            return .settle(.refused("the customer has no contact '\(lookup.attribute)'"))
+            return .settle(.refused("the customer has no contact '\(lookup.attribute)'", cause: .noAddress))
         }
         if !claim.hasSentContact { (message.contact, message.contactAttribute) = (found.contact, lookup.attribute) }
         message.contacts = found.contacts

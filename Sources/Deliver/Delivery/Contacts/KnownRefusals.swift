@@ -79,7 +79,7 @@ package final class KnownRefusals: Sendable {
             !allows(event, to: destination)
         else { return nil }
         // A copy that is older than the message may lack a new grant.
-        return claim.queuedAt < readAt || claim.queuedAt > now ? .skipped : wait
+        return claim.queuedAt < readAt || claim.queuedAt > now ? .skippedForConsent : wait
     }
 
     func refused(by customer: [UInt8], _ destination: Destination) -> [String] {

@@ -40,7 +40,8 @@ struct ChatWording {
         let region = event.stringField("region")?.chatID ?? ""
         let input =
             event.stringField("input").map { pick($0.chatLabel, "“\($0.chatLabel)”") } ?? pick("the shop", "店铺")
-        let problem = event.stringField("problem").map { sentence(onProblem: $0) } ?? ""
+        let about = event.stringField("about").map { $0.chatLabel + colon } ?? ""
+        let problem = event.stringField("problem").map { about + sentence(onProblem: $0) } ?? ""
         if event.kind == .alertResolved {
             let subject =
                 switch name {

@@ -42,7 +42,7 @@ package enum CustomWebhook: EventKind {
             }
             if let missing = required.first(where: { value(of: $0, in: event, message) == nil }) {
                 let reason = "the body needs '\(missing.name)', which this message lacks"
-                result.outcomes.append((claim, .refused(reason)))
+                result.outcomes.append((claim, .refused(reason, cause: missing.contact == nil ? .refused : .noAddress)))
                 report(.setAside(reason: reason))
             } else {
                 result.ready.append((claim, message))

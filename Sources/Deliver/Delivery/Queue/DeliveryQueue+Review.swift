@@ -53,6 +53,7 @@ extension DeliveryQueue {
                     sends_event, updates_profile AND NOT sends_event, NULL, id, type, customer, body, topic, partition, record
                 FROM messages WHERE number = ?
                 """, .number(now), .number(number))
+            try database.uncountUndelivered(number)
             try database.run("UPDATE actions SET number = last_insert_rowid() WHERE number = ?", .number(number))
             try database.run(
                 "UPDATE sent_actions SET withdrawal = last_insert_rowid() WHERE withdrawal = ?", .number(number))
@@ -60,9 +61,11 @@ extension DeliveryQueue {
         }
     }
 
-    /// Deletes the refused and in-doubt messages among `numbers`, and returns how many were deleted.
+    /// Deletes the refused and in-doubt messages among `numbers`, and returns how many were deleted. The operator
+    /// has then dealt with a `Drought`, even if its messages have expired already.
     package func discard(_ numbers: [Int64]) throws(DatabaseFailure) -> Int {
-        try removeSetAside(numbers) { _, counts, _ in counts.discarded += 1 }
+        try endDrought()
+        return try removeSetAside(numbers) { _, counts, _ in counts.discarded += 1 }
     }
 
     /// Ends the destination's pause and makes all waiting messages due. A delay requested by the receiver still

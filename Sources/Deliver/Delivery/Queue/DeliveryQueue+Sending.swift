@@ -41,8 +41,19 @@ enum DeliveryOutcome: Sendable {
     case skippedForInbox(PlaybookReason)
     /// The message stays open, and is retried at or after `due`.
     case later(due: Int64, attempts: Int64, reason: String)
-    case refused(String)
+    case refused(String, cause: UndeliveredActions.Cause = .refused)
+    /// The customer has opted out since the message was queued.
+    case skippedForConsent
     case inDoubt(String)
+
+    fileprivate var causeOfNoDelivery: UndeliveredActions.Cause? {
+        switch self {
+        case .refused(_, let cause): cause
+        case .skippedForConsent: .consent
+        case .inDoubt: .inDoubt
+        case .done, .skipped, .skippedForInbox, .later: nil
+        }
+    }
 }
 
 extension DeliveryQueue {
@@ -212,13 +223,14 @@ extension DeliveryQueue {
             for (claim, outcome) in outcomes {
                 var (state, due, attempts, reason) = (MessageState.blocked, Int64(0), claim.attempts + 1, "")
                 counts[claim.state] -= 1
+                if let cause = outcome.causeOfNoDelivery { try database.countUndelivered(claim.number, as: cause) }
                 switch outcome {
                 case .done:
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
                     if claim.isAction { try database.count(claim, as: "count") }
                     counts.done += 1
                     continue
-                case .skipped, .skippedForInbox:
+                case .skipped, .skippedForConsent, .skippedForInbox:
                     try database.run("DELETE FROM messages WHERE number = ?", .number(claim.number))
                     if case .skippedForInbox(let rule) = outcome {
                         try database.count(claim, as: "skipped_\(rule.rawValue)")
@@ -226,7 +238,7 @@ extension DeliveryQueue {
                     counts.skipped += 1
                     continue
                 case .later(let time, let count, let text): (due, attempts, reason) = (time, count, text)
-                case .refused(let text): (state, reason) = (.refused, text)
+                case .refused(let text, _): (state, reason) = (.refused, text)
                 case .inDoubt(let text): (state, reason) = (.inDoubt, text)
                 }
                 try database.run(

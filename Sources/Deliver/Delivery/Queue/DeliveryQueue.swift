@@ -99,6 +99,7 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         for (version, step) in zip(Int64(1)..., steps) {
             try database.prepareSchema(step, version: version, newest: Int64(steps.count), purpose: "queued messages")
         }
+        try database.execute(undeliveredSchema)
         // Earlier releases ignore this table, so it needs no new format.
         try database.execute(
             "CREATE TABLE IF NOT EXISTS restored_offsets (topic, partition, next, PRIMARY KEY (topic, partition))")
@@ -265,6 +266,13 @@ package final class DeliveryQueue: StatementRunner, Sendable {
         /// When a sync began that has not queued all profiles yet, and when a takeover dropped an unfinished one.
         case syncingSince = "syncing_since"
         case syncLostAt = "sync_lost_at"
+        /// When the first request failed that no delivery has followed.
+        case failingSince = "failing_since"
+        /// These three are no times: the status of the latest such failure, 1 once those failures count whatever
+        /// becomes of their messages, and how many messages in a row have lacked an address (see `Arrivals`).
+        case failingStatus = "failing_status"
+        case failingCounts = "failing_counts"
+        case addressless
         /// These two are no times: the random identity under which the file commits its position, and how often it has.
         case writer, commits
     }

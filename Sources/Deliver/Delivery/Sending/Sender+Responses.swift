@@ -30,11 +30,25 @@ extension Sender {
             try queue.releaseInboxes(of: turnedDown)
             if turnedDown.isEmpty && verdict != .done() { try queue.keepInboxes(of: flight.claims) }
             try handle(verdict, flight)
+            try noteArrival(of: flight, verdict, outcome)
             // Store the outcomes at once, because a crash would leave these messages in doubt although their outcome is
             // known.
             if flight.claims[0].state == .sending { isUrgent = true }
         }
         if isUrgent || now() - storedAt >= Sender.storeInterval { try store() }
+    }
+
+    private func noteArrival(of flight: Flight, _ verdict: Verdict, _ outcome: WebPool.Outcome) throws(DatabaseFailure)
+    {
+        let isFinal: Bool
+        switch verdict {
+        case .done(let refused) where refused.count < flight.claims.count: return try arrivals.noteDelivery(now: now())
+        case .done, .refused: isFinal = true
+        case .unknown: isFinal = flight.claims[0].state == .sending
+        case .rejected, .unavailable, .slowDown, .misconfigured, .gone: isFinal = false
+        }
+        let status = if case .response(let response) = outcome { response.status } else { Int?.none }
+        try arrivals.noteFailure(status: status, isFinal: isFinal, now: now())
     }
 
     private func didAccept(_ claims: [Claim], tag: Int) throws(DatabaseFailure) {

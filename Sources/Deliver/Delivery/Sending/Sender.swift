@@ -40,6 +40,7 @@ final class Sender {
     private var holdEndedAt: Int64?
     var pace: Pace
     var failing = FailingMessages()
+    var arrivals: Arrivals
     /// Looks up customers' contact details. It is nil unless the destination uses a contact attribute.
     private var resolver: ContactResolver?
     private let refusals: KnownRefusals?
@@ -93,6 +94,7 @@ final class Sender {
         (self.destination, self.queue, self.transport) = (destination, queue, transport)
         (self.now, self.report, self.actionsReadAt, self.refusals) = (now, report, actionsReadAt, refusals)
         (erasure, self.inboxes, readHold) = (erasures.map { ErasureGuard($0) }, inboxes, hold)
+        arrivals = Arrivals(queue)
         restoredAt = try erasures == nil ? nil : queue.restoreTimeOfWaitingEvents()
         resolver = lookup.map { ContactResolver($0, for: destination, report: report) }
         let kind = destination.kind.implementation
@@ -152,6 +154,7 @@ final class Sender {
         let before = pause?.name
         try failing.check(queue, now: now())
         reportPause(ifOtherThan: before)
+        try arrivals.check(isHeld: activeHold != nil, now: now())
         // End the pause if the queue is empty, because there is nothing to probe with and nothing is being held up.
         if case .failing? = pace.pause, flights.isEmpty, try queue.oldestQueuedAt(now: now()) == nil {
             pace.resume()
@@ -206,7 +209,7 @@ final class Sender {
         try queue.makeAllDue()
     }
 
-    private var activeHold: Hold? { if case .held(let hold) = hold { hold } else { nil } }
+    var activeHold: Hold? { if case .held(let hold) = hold { hold } else { nil } }
 
     private func withoutHeld(_ messages: [DeliveryQueue.Claimed]) -> [DeliveryQueue.Claimed] {
         guard let activeHold else { return messages }
@@ -346,6 +349,7 @@ final class Sender {
             more = try withoutErased(try queue.addingSentContacts(to: withoutHeld(more)))
             if let resolution = resolver?.resolve(more, now: now()) {
                 if buffer.isEmpty { lookedUpAt = now() }
+                try arrivals.noteLookups(resolution.hasAddress)
                 more = ready(after: resolution)
             }
             if let body = destination.body {

@@ -65,6 +65,17 @@ package struct DestinationsReport {
         json.copyNumber("lag", of: destination)
         json.copyNumber("oldest_seconds", of: destination)
         json.bool("is_full", destination.member("is_full").map(\.asText) == "true")
+        if let problem = destination.string("problem") { json.string("problem", problem) }
+        if let cause = destination.string("held_for") {
+            json.copyNumber("held", of: destination)
+            json.string("held_for", cause)
+        }
+        if case let undelivered = destination.elements("undelivered"), !undelivered.isEmpty {
+            json.objects("undelivered", undelivered) { each in
+                for name in ["playbook", "cause"] as [StaticString] { json.string("\(name)", each.string(name)) }
+                json.copyNumber("count", of: each)
+            }
+        }
         guard let actions = destination.member("actions"), actions.isArray else { return }
         json.objects("actions", Array(actions.children)) { arm in
             for name in ["playbook", "arm"] as [StaticString] { json.string("\(name)", arm.string(name)) }

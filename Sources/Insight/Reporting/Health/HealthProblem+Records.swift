@@ -9,14 +9,14 @@ extension [String: UnusedRecords] {
             let text = "the last \(UnusedRecords.limit) records of '\(topic)' gave no event, because they "
             guard unused.unmatched > 0 else {
                 return HealthProblem(
-                    .sourceWithoutEvents, text + "were rejected",
+                    .sourceWithoutEvents, about: topic, text + "were rejected",
                     remedy:
                         "'rfmd dlq list --input \(topic)' shows why; correct the input's mapping, apply it, and read them again "
                         + "with 'rfmd dlq replay --input \(topic)'")
             }
             // A recount reads the rejected records too.
             return HealthProblem(
-                .sourceWithoutEvents,
+                .sourceWithoutEvents, about: topic,
                 text + (unused.rejected > 0 ? "were rejected or " : "") + "match no event of its mapping",
                 remedy:
                     "'rfmd validate --topic \(topic)' shows why; correct the mapping, or let it skip such records; to read them "
@@ -34,7 +34,7 @@ extension [String: [SnapshotOrder.Row]] {
         }
         return filter { $0.value.contains(where: isNews) }.keys.sorted().map { topic in
             HealthProblem(
-                .changesUnannounced,
+                .changesUnannounced, about: topic,
                 "Debezium has sent a snapshot of '\(topic)' after live records, and its changes to customers emitted no events",
                 remedy:
                     "once the snapshot has ended, load all customers again into the systems that follow the events, as with "

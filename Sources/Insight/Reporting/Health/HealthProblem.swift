@@ -31,8 +31,11 @@ package struct HealthProblem: Equatable, Sendable {
         case backupUnmounted = "backup_unmounted"
         case backupFailed = "backup_failed"
         case backupOverdue = "backup_overdue"
+        case backupCopyOverdue = "backup_copy_overdue"
         case backupOfOtherShop = "backup_of_other_shop"
         case destinationPaused = "destination_paused"
+        case nothingDelivered = "nothing_delivered"
+        case addressesMissing = "addresses_missing"
         case messagesMissed = "messages_missed"
         case messagesOrphaned = "messages_orphaned"
         case actionsPaused = "actions_paused"
@@ -52,15 +55,17 @@ package struct HealthProblem: Equatable, Sendable {
     }
 
     package let kind: Kind
+    /// The destination or the input's topic that has the problem. Each of them gets an alert of its own.
+    package let subject: String?
     /// What is wrong. Like the remedy, it has neither a capital letter nor a full stop.
     package let text: String
     package let remedy: String
 
-    package init(_ kind: Kind, _ text: String, remedy: String) {
-        self.kind = kind
-        self.text = text
-        self.remedy = remedy
+    package init(_ kind: Kind, about subject: String? = nil, _ text: String, remedy: String) {
+        (self.kind, self.subject, self.text, self.remedy) = (kind, subject, text, remedy)
     }
+
+    package func about(_ subject: String) -> HealthProblem { HealthProblem(kind, about: subject, text, remedy: remedy) }
 }
 
 extension [HealthProblem] {
@@ -71,6 +76,7 @@ extension [HealthProblem] {
         if isEmpty { return }
         json.objects("problems", gravestFirst) { problem in
             json.string("kind", problem.kind.rawValue)
+            if let subject = problem.subject { json.string("about", subject) }
             json.string("text", problem.text)
             json.string("remedy", problem.remedy)
         }

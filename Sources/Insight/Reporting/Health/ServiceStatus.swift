@@ -62,7 +62,9 @@ package struct ServiceStatus: Equatable, Sendable {
         guard let figures = root.member("daemon") else { return nil }
         problems = root.elements("problems").compactMap { problem in
             problem.string("kind").flatMap(HealthProblem.Kind.init).map {
-                HealthProblem($0, problem.string("text") ?? "", remedy: problem.string("remedy") ?? "")
+                HealthProblem(
+                    $0, about: problem.string("about"), problem.string("text") ?? "",
+                    remedy: problem.string("remedy") ?? "")
             }
         }
         daemon = DaemonReport(figures)

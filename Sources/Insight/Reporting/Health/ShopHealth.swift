@@ -72,7 +72,8 @@ package struct ShopHealth: Sendable {
             if local.contains(problem) { return problem }
             let names = Set(remote.filter { $0.status.problems.contains(problem) }.map(\.instance)).sorted()
             return HealthProblem(
-                problem.kind, "on \(names.joined(separator: ", ")): \(problem.text)", remedy: problem.remedy)
+                problem.kind, about: problem.subject, "on \(names.joined(separator: ", ")): \(problem.text)",
+                remedy: problem.remedy)
         }
     }
 

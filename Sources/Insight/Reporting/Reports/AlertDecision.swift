@@ -59,35 +59,46 @@ package struct AlertDecision {
     package init(open before: [OpenAlert], _ health: ShopHealth, earlier: ShopHealth, source: String, now: Int64) {
         open = before
         var reading = Alerts.Reading(alert: Alerts.Alert(id: Self.problemID, severity: .high, value: 0))
-        for kind in HealthProblem.Kind.allCases where kind != .sourceStopped {
-            let found = health.problems.filter { $0.kind == kind }
-            let wasFound = earlier.problems.contains { $0.kind == kind }
-            let isOpen = open.contains { $0.name == "\(Self.problemID)/\(kind.rawValue)" }
-            let isGone = found.isEmpty && !wasFound && health.isComplete && earlier.isComplete
-            guard isOpen ? !isGone : !found.isEmpty && wasFound else { continue }
+        func problems(of health: ShopHealth, _ kind: String?, about subject: String?) -> [HealthProblem] {
+            health.problems.filter { $0.kind.rawValue == kind && (subject == nil || $0.subject == subject) }
+        }
+        func keep(_ kind: String?, about subject: String?) {
+            if reading.groups.contains(where: { ($0.alert.rung, $0.alert.ladder) == (kind, subject) }) { return }
             var alert = reading.alert
-            alert.rung = kind.rawValue
-            alert.value = Double(found.count)
-            alert.problem = found.first
+            let found = problems(of: health, kind, about: subject)
+            (alert.rung, alert.ladder, alert.value, alert.problem) = (kind, subject, Double(found.count), found.first)
             reading.groups.append(Alerts.Reading(alert: alert))
+        }
+        // An episode from before 0.8.0 has no subject, and lasts until its whole kind is gone.
+        for episode in open where episode.name.hasPrefix(Self.problemID + "/") {
+            let isGone = [health, earlier].allSatisfy {
+                $0.isComplete && problems(of: $0, episode.rung, about: episode.ladder).isEmpty
+            }
+            if !isGone { keep(episode.rung, about: episode.ladder) }
+        }
+        for problem in health.problems where problem.kind != .sourceStopped {
+            let (kind, subject) = (problem.kind.rawValue, problem.subject)
+            if !problems(of: earlier, kind, about: subject).isEmpty { keep(kind, about: subject) }
         }
         decideGroups(reading, source: source, now: now)
     }
 
-    /// Each source or kind of problem has episodes of its own, so that one that stays does not hide the next.
+    /// Each source, destination or kind of problem has episodes of its own, so that one that stays does not hide the next.
     private mutating func decideGroups(_ reading: Alerts.Reading, source: String, now: Int64) {
         let (prefix, stopped) = (reading.alert.id + "/", reading.groups.map(\.alert))
-        for episode in open
-        where episode.name.hasPrefix(prefix) && !stopped.contains(where: { $0.rung == episode.rung }) {
+        func name(of alert: Alerts.Alert) -> String {
+            prefix + [alert.rung, alert.ladder].compactMap(\.self).joined(separator: "/")
+        }
+        for episode in open where episode.name.hasPrefix(prefix) && !stopped.map(name).contains(episode.name) {
             var values = reading.alert
-            (values.rung, values.value, values.lastDelivery) = (episode.rung, 0, nil)
+            (values.rung, values.ladder, values.value, values.lastDelivery) = (episode.rung, episode.ladder, 0, nil)
             records.append(Self.record(.alertResolved, episode, values, source: source, now: now))
             open.removeAll { $0 == episode }
         }
         for (index, alert) in stopped.enumerated() {
             // An episode's id is made of its time, so no two may begin in the same millisecond.
             let episode = OpenAlert(
-                name: prefix + (alert.rung ?? ""), raisedAt: now - Int64(index), ladder: nil, rung: alert.rung)
+                name: name(of: alert), raisedAt: now - Int64(index), ladder: alert.ladder, rung: alert.rung)
             if open.contains(where: { $0.name == episode.name }) { continue }
             open.append(episode)
             records.append(Self.record(.alertRaised, episode, alert, source: source, now: now))

@@ -30,7 +30,7 @@ package struct Alerts {
         var clicksRise: Double?
         var isAboutSource = false
         var lastDelivery: Int64?
-        /// For the alert about a kind of problem in the shop's health: the first of that kind. `rung` holds the kind.
+        /// For the alert about a problem in the shop's health. `rung` holds its kind, and `ladder` its subject.
         var problem: HealthProblem?
 
         func write(to json: JSONWriter) {
@@ -60,6 +60,7 @@ package struct Alerts {
                 json.timestamp("last_delivery", lastDelivery)
             } else if id == AlertDecision.problemID {
                 json.string("problem", rung)
+                json.string("about", ladder)
                 json.string("text", problem?.text)
                 json.string("remedy", problem?.remedy)
             }

@@ -3,6 +3,7 @@ import Worker
 
 final class LocalPlainSink: PlainSink {
     private let file: LogFile
+    private let usesReserve: Bool
     private var pending = PendingRecords()
     /// The first failure. Its records are lost, so nothing may be stored after them or reported as stored.
     private var failure: TransportFailure?
@@ -10,7 +11,7 @@ final class LocalPlainSink: PlainSink {
     /// The size of one transaction. A webhook may have to wait for it, and must be answered within seconds.
     private static let transactionBytes = 4 << 20
 
-    init(_ file: LogFile) { self.file = file }
+    init(_ file: LogFile, usesReserve: Bool = false) { (self.file, self.usesReserve) = (file, usesReserve) }
 
     func send(
         to partition: TopicPartition, key: [UInt8]?, value: UnsafeRawBufferPointer, headers: [RecordHeader],
@@ -27,7 +28,7 @@ final class LocalPlainSink: PlainSink {
     func flush() throws(TransportFailure) {
         defer { close() }
         if let failure { throw failure }
-        do { try file.appendInput(pending) } catch {
+        do { try file.appendInput(pending, usesReserve: usesReserve) } catch {
             failure = error
             throw error
         }

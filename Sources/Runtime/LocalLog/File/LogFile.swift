@@ -31,8 +31,9 @@ final class LogFile: Sendable {
     private let inodes: [ino_t?]
     private let firstDamage = Mutex<String?>(nil)
 
-    /// The first damage that any client of this process has met, or else a lack of space.
-    var problem: String? { firstDamage.withLock { $0 } ?? folder.lackOfSpace?.text }
+    /// The first damage that any client of this process has met.
+    var damage: String? { firstDamage.withLock { $0 } }
+    var problem: String? { damage ?? folder.lackOfSpace?.text }
 
     // MARK: Opening
 

@@ -79,9 +79,9 @@ final class PendingRecords {
 extension LogFile {
     /// Stores records that come from outside the daemon, unless the disk is nearly full or the file is damaged. The
     /// repair of a damaged file discards it, so a record that it took would be lost although it was acknowledged.
-    func appendInput(_ records: PendingRecords) throws(TransportFailure) {
+    func appendInput(_ records: PendingRecords, usesReserve: Bool = false) throws(TransportFailure) {
         if records.count == 0 { return }
-        if let problem { throw .fatal(problem) }
+        if let problem = usesReserve ? damage : problem { throw .fatal(problem) }
         let grown = try write { database in
             do { return try records.append(to: database, at: clock.now()) } catch let error as PendingRecords.Oversized
             {

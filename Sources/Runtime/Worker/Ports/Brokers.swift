@@ -27,6 +27,8 @@ package protocol Brokers: Sendable {
         clock: TrustedClock
     ) throws(TransportFailure) -> any RecordSource
     func producer(name: String) throws(TransportFailure) -> any PlainSink
+    /// This producer may use up the reserve that the embedded log keeps on its disk, because an alert may be about that.
+    func alertProducer() throws(TransportFailure) -> any PlainSink
     /// The producer gives up on a record after `timeout` ms.
     func confirmingProducer(timeout: Int64) throws(TransportFailure) -> any ConfirmingSink
     /// A later producer with the same group and name fences this one, also from another process. `messageBytes` is the
@@ -116,11 +118,14 @@ extension Brokers {
     /// Returns the partition count of every visible topic. The request names no topic, so it cannot auto-create one.
     package func topics() throws(TransportFailure) -> [String: Int32] { try admin().topics() }
 
+    package func alertProducer() throws(TransportFailure) -> any PlainSink { try producer(name: instance) }
+
     /// Writes records to a topic's first partition, and returns once they are stored.
-    package func write(_ records: [(key: [UInt8], value: [UInt8])], to topic: String, headers: [RecordHeader] = [])
-        throws(TransportFailure)
-    {
-        let producer = try producer(name: instance)
+    package func write(
+        _ records: [(key: [UInt8], value: [UInt8])], to topic: String, headers: [RecordHeader] = [],
+        isAlert: Bool = false
+    ) throws(TransportFailure) {
+        let producer = try isAlert ? alertProducer() : producer(name: instance)
         let partition = TopicPartition(topic: topic, partition: 0)
         for (key, value) in records {
             try value.withUnsafeBufferPointer { bytes throws(TransportFailure) in

@@ -82,7 +82,7 @@ extension DaemonMetrics {
         (intake?.intake?.guessedStatuses ?? []).map { status in
             let options = ShellText.line(["--topic", status.topic, "--status", "\(status.name)=counts"])
             return HealthProblem(
-                .statusUnknown,
+                .statusUnknown, about: status.topic,
                 "orders of '\(status.topic)' have the unknown status '\(ShellText.escaped(status.name))', and count only if they have been paid",
                 remedy:
                     "if they are sales, run: rfmd add source woocommerce \(options) (write =gone if they are cancelled, or =pending if they are unpaid)"
