@@ -7,6 +7,7 @@ import pty
 import re
 import shutil
 import subprocess
+import time
 
 from accepted import send_campaign_to
 from first_start import Terminal
@@ -292,7 +293,8 @@ def test_the_manuals_recipe_for_restic(shop: Shop) -> None:
     back_up(shop)
     shop.shell("restic init")
     script = shop.other_folder / "nightly"
-    script.write_text(nightly.replace("/var/lib/rfmd-serve", str(shop.folder)).replace(". /root/restic.env", ""))
+    nightly = nightly.replace("/var/lib/rfmd-serve", str(shop.folder)).replace(". /root/restic.env", "")
+    script.write_text(nightly.replace("/root", str(shop.other_folder)))
     # A power cut ends an upload, and leaves its lock behind.
     upload = ["restic", "backup", "--quiet", "--stdin"]
     with subprocess.Popen(upload, stdin=subprocess.PIPE, env=shop.environment) as cut:
@@ -300,7 +302,13 @@ def test_the_manuals_recipe_for_restic(shop: Shop) -> None:
             shop.wait_for("restic's lock", lambda: shop.shell("restic list locks --quiet --no-lock").strip())
         finally:
             cut.kill()
+    expect(shop.shell(f"sh {script}"), "")
+    (marker,) = shop.data.rglob("*last-copy")
+    for hours, is_overdue in (29, False), (31, True):
+        os.utime(marker, 2 * (time.time() - hours * 3_600,))
+        expect("copied off the server" in shop.rfmd("status"), is_overdue)
     shop.shell(f"sh {script}")
+    assert "copied off the server" not in shop.rfmd("status")
     shop.config.rename(shop.folder / "away")
     shop.stop()
     # A backup that fails must not become the latest one.
@@ -309,6 +317,17 @@ def test_the_manuals_recipe_for_restic(shop: Shop) -> None:
     shop.start()
     lose_everything(shop).unlink()
     shop.shell(fetch.replace(". /root/restic.env", "").replace("/root", str(shop.other_folder)))
-    restore(shop, f"{shop.other_folder}/shop.rfmbackup --yes")
+    expect_words(restore(shop, f"{shop.other_folder}/shop.rfmbackup --yes"), "on the same disk as the data")
     start(shop)
     shop.wait_for("the customers", lambda: shop.totals() == shop.ledger.totals())
+
+
+def test_a_body_is_saved_as_written_and_every_command_says_so(shop: Shop) -> None:
+    back_up(shop)
+    api = {"name": "api", "kind": "webhook", "url": "https://api.example/", "body": {"key": "inline"}}
+    shop.configure(destinations=[api | {"events": ["tier"]}])
+    shop.rfmd("reload")
+    warning = "a backup holds the body of the destination 'api' as it is written"
+    for command in "validate", "backup":
+        expect_words(shop.rfmd(command), warning)
+    expect_words(restore(shop, f"{lose_everything(shop)} --yes"), warning)

@@ -16,6 +16,8 @@ extension OptionTable {
             Option("snapshots", "DIR", help: "save only what the snapshots in this folder hold"),
             Option("verify", help: "read all of FILE instead, print what it holds, and fail if it is incomplete"),
             Option("scheduled", help: "do nothing unless backup.folder is set; this is for nightly jobs"),
+            Option("download", help: "replace the last download instead of a nightly backup; this is for the cockpit"),
+            Option("copied", help: "only report a copy off the server; 30 hours without another are then a problem"),
         ], operands: "[FILE|-]", operandCount: 0...1)
 
     static let restore = CommandSpec(

@@ -34,6 +34,17 @@ extension DestinationSettings {
     }
 }
 
+extension Settings {
+    /// A backup that holds the configuration leaves out its secrets, but cannot tell whether a body has one.
+    package var bodyWarnings: [(location: FileLocation, text: String)] {
+        destinations.filter { $0.hasBody && hasMovableFolder }.map {
+            let text =
+                "a backup holds the body of the destination '\($0.name.value)' as it is written, so keep keys in its headers"
+            return ($0.entry.value["body"] ?? $0.entry.location, text)
+        }
+    }
+}
+
 struct BodyCheck {
     let settings: Settings
     let problems: Problems

@@ -31,7 +31,7 @@ extension BackupFolder {
 
     /// The complete backups of other shops than the one with this id, newest first.
     package func backups(ofOtherShopsThan id: String?) -> [(path: String, time: Int64)] {
-        files.filter { $0.kind.isEmpty && Self.isOfOtherShop($0.path, than: id) }.map { ($0.path, $0.time) }
+        files.filter { Self.isComplete($0.kind) && Self.isOfOtherShop($0.path, than: id) }.map { ($0.path, $0.time) }
     }
 
     var problemOfOtherShops: HealthProblem? {

@@ -16,6 +16,8 @@ package struct BackupFolder: Sendable {
     private let within: Int64?
     /// An empty file whose modification time is that of the last backup to a file or pipe of the operator's choice.
     private var marker: NoteFile { note("last-backup") }
+    /// An empty file whose modification time is that of the last `rfmd backup --copied`.
+    package var copyMarker: NoteFile { note("last-copy") }
     /// An empty file whose modification time is that of the last recount. It shows that a start without state is
     /// intended.
     private var recountMarker: NoteFile { note("last-recount") }
@@ -32,6 +34,11 @@ package struct BackupFolder: Sendable {
     package static let silence =
         "rfmd must read backup.folder, which does not respond: check its disk, or the server that shares it"
 
+    /// The only label of a good backup. Of those that have it, only the newest is kept.
+    package static let downloadLabel = "download"
+
+    static func isComplete(_ kind: Substring) -> Bool { kind.isEmpty || kind == "-\(downloadLabel)" }
+
     private static let day = CivilTime.millisecondsPerDay
 
     package init(_ settings: Settings) {
@@ -44,7 +51,7 @@ package struct BackupFolder: Sendable {
     private func note(_ name: String) -> NoteFile { NoteFile("\(snapshots)/.\(prefix)\(name)") }
 
     /// Creates the folder, and returns the path for a backup. A backup with a `label` of small letters, such as an
-    /// incomplete one, does not count as good and never displaces one that does.
+    /// incomplete one, never displaces one without.
     package func newPath(at time: Int64, label: String? = nil) throws(TextFailure) -> String {
         guard let path else { throw TextFailure(text: "name a file, or set backup.folder in the configuration") }
         try ServiceFile.createFolder(path)
@@ -96,7 +103,7 @@ package struct BackupFolder: Sendable {
     /// Labels the backups that hold an undone import, so that neither a restore nor a rebuild chooses them.
     package func retireBackups(holding undone: UndoneImport) {
         for file in complete where undone.wasInForce(at: file.time) {
-            let stem = file.path.dropLast(BackupFormat.suffix.count)
+            let stem = file.path.dropLast(BackupFormat.suffix.count).replacing(/-[a-z]+$/, with: "")
             _ = FileReplacement.rename(file.path, to: "\(stem)-undone\(BackupFormat.suffix)")
         }
     }
@@ -104,7 +111,9 @@ package struct BackupFolder: Sendable {
     /// The backups that were complete when they were made, newest first, without those of other shops.
     var complete: [(path: String, time: Int64)] {
         let id = shopID.text
-        return files.filter { $0.kind.isEmpty && !Self.isOfOtherShop($0.path, than: id) }.map { ($0.path, $0.time) }
+        return files.filter { Self.isComplete($0.kind) && !Self.isOfOtherShop($0.path, than: id) }.map {
+            ($0.path, $0.time)
+        }
     }
 
     package var completeBackups: [String] { complete.map(\.path) }
@@ -113,11 +122,15 @@ package struct BackupFolder: Sendable {
     /// When the newest complete backup was made, in ms.
     package var newestTime: Int64? { complete.first?.time }
 
+    var newestNightlyTime: Int64? {
+        complete.first { !$0.path.hasSuffix(Self.downloadLabel + BackupFormat.suffix) }?.time
+    }
+
     /// Whether a folder is configured, and there is no snapshot. This does not touch the folder.
     package var mayHoldOnlyState: Bool { path != nil && !SnapshotFolders.hasSnapshots(in: snapshots) }
 
     package var hasBackupSinceRecount: Bool {
-        files.contains { $0.kind.isEmpty && $0.time > Self.modified(recountMarker.path) ?? .min }
+        files.contains { Self.isComplete($0.kind) && $0.time > Self.modified(recountMarker.path) ?? .min }
     }
 
     /// Names the last recount, if the backup's state is from before it.
@@ -142,7 +155,8 @@ package struct BackupFolder: Sendable {
             let isCounted = !isTemporary && isRotated(file.path)
             // A file that a wrong clock has dated ahead must not displace today's.
             if isCounted && file.time < now + Self.day { counts[file.kind, default: 0] += 1 }
-            let isSurplus = isTemporary ? now - file.time > Self.day / 2 : isCounted && counts[file.kind] ?? 0 > keep
+            let limit = file.kind == "-\(Self.downloadLabel)" ? 1 : keep
+            let isSurplus = isTemporary ? now - file.time > Self.day / 2 : isCounted && counts[file.kind] ?? 0 > limit
             let isDue = now - file.time > maxAge || isSurplus
             guard isDue, unlink(file.path) != 0, errno != ENOENT else { return nil }
             return "cannot delete the old backup \(file.path): \(String(cString: strerror(errno)))"

@@ -10,8 +10,8 @@ import Threads
 package final class BackupWatch: Sendable {
     /// What one look at the folder has found. The times are in ms.
     package struct Findings: Sendable {
-        package var newestInFolder: Int64?
-        /// This also counts a backup to a file or a pipe.
+        package var newestNightly: Int64?
+        /// This also counts a download, and a backup to a file or a pipe.
         package var lastSuccess: Int64?
         var failure: String?
         var isUnmounted = false
@@ -52,18 +52,30 @@ package final class BackupWatch: Sendable {
 
     /// `makesBackups` is false if a unit with another sandbox makes them, so that this process need not write there.
     package func status(makesBackups: Bool = false, now: Int64 = TrustedClock.systemClocks().real) -> Status {
-        if folder.path == nil { return Status(isScheduled: false, findings: look(), problems: []) }
+        let overdueCopy = [problemOfCopies(now: now)].compactMap(\.self)
+        if folder.path == nil { return Status(isScheduled: false, findings: look(), problems: overdueCopy) }
         let (findings, pendingFor) = lookup.latest { [self] in look() }
         let isSilent = pendingFor >= Self.maxSilence
         let problem = problem(findings, isSilent: isSilent, makesBackups: makesBackups, now: now)
         return Status(
-            isScheduled: true, findings: findings, problems: [problem, findings?.otherShops].compactMap(\.self))
+            isScheduled: true, findings: findings,
+            problems: [problem, findings?.otherShops].compactMap(\.self) + overdueCopy)
+    }
+
+    private func problemOfCopies(now: Int64) -> HealthProblem? {
+        let marker = folder.copyMarker.path
+        guard let time = BackupFolder.modified(marker), now - time > Self.maxAgeHours * 3_600_000 else { return nil }
+        return HealthProblem(
+            .backupCopyOverdue, "no backup has been copied off the server since \(CivilTime.text(time))",
+            remedy:
+                "run the script that copies them, such as /etc/cron.daily/rfmd-restic, to see why. If you have stopped "
+                + "copying backups, delete \(marker)")
     }
 
     private func look() -> Findings {
-        let newest = folder.newestTime
-        return Findings(
-            newestInFolder: newest, lastSuccess: [newest, folder.timeElsewhere].compactMap(\.self).max(),
+        Findings(
+            newestNightly: folder.newestNightlyTime,
+            lastSuccess: [folder.newestTime, folder.timeElsewhere].compactMap(\.self).max(),
             failure: folder.failure.text, isUnmounted: isUnmounted(),
             writeDenial: folder.path.flatMap(Folder.writeDenial), otherShops: folder.problemOfOtherShops)
     }

@@ -13,14 +13,15 @@ package struct NoteFile: Sendable {
     package var text: String? { Files.contents(of: path) }
 
     /// Never writes to a file that exists, because root may run this in the folder of another user.
-    package func write(_ text: String = "") {
+    @discardableResult
+    package func write(_ text: String = "") -> Bool {
         let draft = "\(path).new"
         unlink(draft)
         let descriptor = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
-        guard descriptor >= 0 else { return }
+        guard descriptor >= 0 else { return false }
         FileOwner.handOver(draft, in: ConfigurationFiles.parent(of: path))
         let isComplete = Glibc.write(descriptor, text, text.utf8.count) == text.utf8.count
-        _ = FileReplacement.commit(descriptor, of: draft, to: path, isComplete: isComplete)
+        return FileReplacement.commit(descriptor, of: draft, to: path, isComplete: isComplete) == nil
     }
 
     package func remove() { unlink(path) }

@@ -11,7 +11,7 @@ extension BackupSaving {
     /// Returns the backup and why old ones could not be deleted, or nil if there is no folder. `load` reads the whole
     /// configuration, which may fail for a secret that `settings` does not need.
     package func saveAndRotate(
-        _ settings: Settings, load: () throws -> Configuration, warn: (String) -> Void
+        _ settings: Settings, label: String? = nil, load: () throws -> Configuration, warn: (String) -> Void
     ) throws -> (saved: Saved, problems: [String])? {
         let (folder, now) = (BackupFolder(settings), TrustedClock().now())
         let heldAt = KnownTime(settings).holding(now)
@@ -27,7 +27,7 @@ extension BackupSaving {
         folder.scheduleWarning.map(warn)
         do {
             let configuration = try load()
-            let saved = try save(configuration, isLenient: hasLostJournal(configuration))
+            let saved = try save(configuration, isLenient: hasLostJournal(configuration), label: label)
             if saved.manifest.omissions.isEmpty {
                 folder.failure.remove()
             } else {

@@ -62,9 +62,11 @@ package struct BackupSaving {
     }
 
     /// Writes a backup into `backup.folder`. With `isLenient`, it saves what is left of a damaged state.
-    package func save(_ configuration: Configuration, isLenient: Bool) throws -> Saved {
+    package func save(_ configuration: Configuration, isLenient: Bool, label: String? = nil) throws -> Saved {
         let (folder, now) = (BackupFolder(configuration.settings), TrustedClock().now())
-        let (partial, complete) = (try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now))
+        let (partial, complete) = (
+            try folder.newPath(at: now, label: "partial"), try folder.newPath(at: now, label: label)
+        )
         let manifest = try write(partial, configuration, isLenient: isLenient)
         FileOwner.handOver(partial, in: folder.path ?? "")
         return (

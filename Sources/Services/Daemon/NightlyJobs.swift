@@ -18,8 +18,10 @@ package enum NightlyJob: String, CaseIterable {
     /// The hour of the shop's day after which the job is due. A night that skips this hour still has its jobs.
     var hour: Int64 { self == .backup ? 1 : 4 }
 
-    package func start(_ settings: Settings, limits: ChildProcess.Limits? = nil) throws(TextFailure) -> ChildProcess {
-        let arguments = [rawValue, "--scheduled", "--config", settings.file]
+    package func start(_ settings: Settings, options: [String] = [], limits: ChildProcess.Limits? = nil)
+        throws(TextFailure) -> ChildProcess
+    {
+        let arguments = [rawValue, "--scheduled", "--config", settings.file] + options
         return try ChildProcess(arguments, input: settings.files.encoded, limits: limits)
     }
 }
@@ -33,6 +35,13 @@ package final class NightlyJobs: Sendable {
         var children: [NightlyJob: ChildProcess] = [:]
         var backups: BackupWatch?
         var isStopping = false
+
+        mutating func backupWatch(_ settings: Settings) -> BackupWatch {
+            if let backups, backups.folder.path == settings.backup.folder { return backups }
+            let watch = BackupWatch(settings)
+            backups = watch
+            return watch
+        }
     }
 
     private let logger: Logger
@@ -58,6 +67,8 @@ package final class NightlyJobs: Sendable {
     /// Repeats tonight's jobs, because the state from which they were made has been replaced.
     package func makeDue() { state.withLock { for job in NightlyJob.allCases { $0.succeededAt[job] = Int64.min } } }
 
+    package func backupWatch(_ settings: Settings) -> BackupWatch { state.withLock { $0.backupWatch(settings) } }
+
     /// Starts the job if it is due.
     package func poll(_ job: NightlyJob, _ configuration: Configuration) {
         let settings = configuration.settings
@@ -67,9 +78,8 @@ package final class NightlyJobs: Sendable {
             // One job waits for the other for an hour at most, because a backup may hang on a network share.
             if state.children.keys.contains(where: { now < state.notBefore[$0] ?? .max }) { return }
             if job == .backup && state.succeededAt[job] == nil {
-                if state.backups?.folder.path != settings.backup.folder { state.backups = BackupWatch(settings) }
-                guard let findings = state.backups?.status().findings else { return }
-                state.succeededAt[job] = findings.newestInFolder ?? .min
+                guard let findings = state.backupWatch(settings).status().findings else { return }
+                state.succeededAt[job] = findings.newestNightly ?? .min
             }
             let dueAt = Self.latestTime(atHour: job.hour, notAfter: clock.now(), in: configuration.version.zone)
             // A run under a clock that was ahead must not stand in for the nights until then.
@@ -79,7 +89,7 @@ package final class NightlyJobs: Sendable {
             if job == .fit && TrustedClock(settings).isHeld { return }
             state.notBefore[job] = now + Self.retryMilliseconds
             let startedAt = clock.now()
-            guard let child = start(job, settings, &state) else { return }
+            guard let child = start(job, settings, [], &state) else { return }
             child.lowerPriority()
             SystemThread.detached("nightly-job") { [self] in
                 _ = finish(job, child, settings) { $0.succeededAt[job] = startedAt }
@@ -89,9 +99,9 @@ package final class NightlyJobs: Sendable {
 
     /// Runs the job whatever its schedule says, and returns whether it has succeeded. Returns nil at once if it is
     /// running already.
-    package func runNow(_ job: NightlyJob, _ settings: Settings) -> Bool? {
+    package func runNow(_ job: NightlyJob, _ settings: Settings, options: [String] = []) -> Bool? {
         let child: ChildProcess?? = state.withLock { state in
-            state.children[job] != nil || state.isStopping ? nil : .some(start(job, settings, &state))
+            state.children[job] != nil || state.isStopping ? nil : .some(start(job, settings, options, &state))
         }
         let hasSucceeded = child.map { $0.map { finish(job, $0, settings) { _ in } } ?? false }
         // The fit has a scheduler that repeats it. A failed backup stays in the health until one succeeds.
@@ -113,8 +123,12 @@ package final class NightlyJobs: Sendable {
         return times[0] <= now ? times[0] : times[1]
     }
 
-    private func start(_ job: NightlyJob, _ settings: Settings, _ state: inout State) -> ChildProcess? {
-        do { state.children[job] = try job.start(settings) } catch { report(failureOf: job, error.text, settings) }
+    private func start(_ job: NightlyJob, _ settings: Settings, _ options: [String], _ state: inout State)
+        -> ChildProcess?
+    {
+        do { state.children[job] = try job.start(settings, options: options) } catch {
+            report(failureOf: job, error.text, settings)
+        }
         return state.children[job]
     }
 

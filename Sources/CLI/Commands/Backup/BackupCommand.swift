@@ -1,6 +1,7 @@
 // `rfmd backup` saves the whole state to a file, to standard output, or into `backup.folder`.
 import Backup
 import Config
+import Folders
 import Glibc
 import Options
 import Repairs
@@ -12,6 +13,10 @@ enum BackupCommand {
     static func run(_ invocation: Invocation) throws {
         let (file, isScheduled) = (invocation.operands.first, invocation.flags.contains("scheduled"))
         if isScheduled && file != nil { throw invocation.usageError("--scheduled takes no FILE") }
+        if file != nil, let flag = ["download", "copied"].first(where: invocation.flags.contains) {
+            throw invocation.usageError("--\(flag) takes no FILE")
+        }
+        if invocation.flags.contains("copied") { return try noteCopy(invocation) }
         let snapshots = invocation.value("snapshots")
         if snapshots != nil && file == nil { throw invocation.usageError("--snapshots needs the FILE to write") }
         if invocation.flags.contains("verify") {
@@ -32,7 +37,8 @@ enum BackupCommand {
             try invocation.requireConfigurationFile()
             configuration = try Configuration.load(invocation.configPath, usesTopics: false)
             let result = try BackupSaving(.terminal).saveAndRotate(
-                configuration.settings, load: { try invocation.configuration() },
+                configuration.settings, label: invocation.flags.contains("download") ? BackupFolder.downloadLabel : nil,
+                load: { try invocation.configuration() },
                 warn: { printError("rfmd backup: \($0)\n") })
             guard let result else {
                 if isScheduled { return }
@@ -40,6 +46,7 @@ enum BackupCommand {
             }
             (saved, problems) = result
         }
+        for warning in configuration.settings.bodyWarnings { printError("rfmd backup: \(warning.text)\n") }
         let summary = BackupVerification.summary(saved.manifest, terms: configuration.settings.terms)
         if StreamFile.isStream(saved.path) {
             printError(summary)
@@ -48,5 +55,12 @@ enum BackupCommand {
         }
         if !saved.manifest.omissions.isEmpty { problems.append("the backup is incomplete") }
         if !problems.isEmpty { throw invocation.failure(problems.joined(separator: "; ")) }
+    }
+
+    private static func noteCopy(_ invocation: Invocation) throws {
+        let marker = BackupFolder(try invocation.configuration(usesTopics: false).settings).copyMarker
+        if marker.write() { return }
+        throw invocation.failure(
+            "cannot write \(marker.path): run this as root or as rfmd's user, on a daemon's machine")
     }
 }

@@ -2,6 +2,7 @@
 import Backup
 import Codec
 import Config
+import Disk
 import Folders
 import Glibc
 import LocalLog
@@ -90,9 +91,10 @@ enum RestoreCommand {
         }
         printOut("The backup is restored. On its next start, rfmd catches up with the inputs.\n")
         if let names = saved?.portable.secretFiles, !names.isEmpty {
-            printOut("A backup holds no secret. Whatever needs one of these files waits until you put it back:\n")
+            printOut("A backup leaves out these secrets. Whatever needs one waits until you put its file back:\n")
             printOut(names.map { "  \($0)\n" }.joined())
         }
+        printWarnings(aboutBackupsOf: configuration.settings)
         if restore.plan.holdsEverything {
             printOut("Once rfmd runs, repeat the erasures, opt-outs and orders since the backup, and then run:\n")
             printOut("  \(invocation.suggestedCommand(["resume"]))\n")
@@ -102,6 +104,15 @@ enum RestoreCommand {
         printUnconfirmedAccess(files, invocation)
         if isMove, let former { printLeftovers(of: former.configuration, configuration.settings) }
         invocation.startStep(configuration.settings).show()
+    }
+
+    private static func printWarnings(aboutBackupsOf settings: Settings) {
+        for warning in settings.bodyWarnings { printOut("Warning: \(warning.text).\n") }
+        guard let data = settings.data?.value, let folder = settings.backup.folder,
+            Folder.isSameDisk(folder, data) == true
+        else { return }
+        printOut("Warning: new backups go to \(folder), on the same disk as the data, and would be lost with it.\n")
+        printOut("  Name another disk in backup.folder, or copy them off the server (docs/operate/recover.md).\n")
     }
 
     private static func removeEmptyLog(in folder: String) {

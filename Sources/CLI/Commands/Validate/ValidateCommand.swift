@@ -58,7 +58,10 @@ struct ValidateCommand {
         let warnings = configuration.validationWarnings.filter { !passed.contains($0.location) }
         let warningAdvice = warnings.map { Advice(text: $0.message, location: $0.location, key: $0.key) }
         let destinationAdvice = configuration.settings.destinations.flatMap(configuration.destinationAdvice)
-        printError(configuration.text(of: warningAdvice + configuration.advice + destinationAdvice))
+        let bodyAdvice = configuration.settings.bodyWarnings.map {
+            Advice(text: $0.text, location: $0.location, key: "destinations.body")
+        }
+        printError(configuration.text(of: warningAdvice + configuration.advice + destinationAdvice + bodyAdvice))
         if sample == nil && topic == nil {
             let canDeliver = report(
                 configuration.destinationProblems(), note: "could not be checked, but the sender needs it")
