@@ -127,10 +127,12 @@ def test_add_shows_the_case_for_unknown_statuses(shop: Shop, till: SQLTill) -> N
     shipped = till.sell([1, 2, 2], days_ago=3, state="Shipped")
     till.sell([3], days_ago=3, state="Cancelled")
     till.sell([4], days_ago=3, state="On Hold")
+    shop.configure()
+    output = till.add("--ids same")
+    expect_words(output, "3 of the first 5 orders would be rejected", "Warning: most orders would be rejected")
+    # The start writes the file anew, without that source.
     shop.start()
-    output = till.add("--ids same", status=1)
-    expect_words(output, "3 of the first 5 orders would be rejected", "most orders would be rejected", "--yes")
-    case = re.search(r"CASE CONCAT.* END", output, re.S)[0].replace("COLUMN", "state")
+    case = re.search(r"CASE CONCAT.*? END", output, re.S)[0].replace("COLUMN", "state")
     output = till.add("--ids same", till.query(status=case))
     cents = sum(receipt.cents for receipt in shipped)
     expect_words(

@@ -93,10 +93,9 @@ def test_setup_asks_about_each_status(shop: Shop) -> None:
             expect_words(shop.config.read_text(), "pending: [quote]", "counts: [shipped]")
 
 
-def test_setup_refuses_a_shop_whose_orders_are_mostly_rejected(shop: Shop) -> None:
+def test_a_script_adds_a_shop_whose_orders_are_mostly_rejected(shop: Shop) -> None:
     with PulledShop(shop) as woo:
         for currency in "USD", "USD", "EUR":
             woo.place(ANN, 700, currency=currency)
         woo.configure(pulls=False)
-        expect_words(woo.add(status=1), "2 of the latest 3 orders would be rejected", "--yes")
-        woo.add("--yes")
+        expect_words(woo.add(), "2 of the latest 3 orders would be rejected", "Warning: most orders would be rejected")

@@ -2,7 +2,7 @@
 
 extension OptionTable {
     static let rejectedOption = Option(
-        "yes", help: "add a source without asking, even if most of its orders would be rejected")
+        "yes", help: "add a source without asking")
     static let keyFileOption = Option("key-file", "FILE", help: "read WooCommerce's consumer key from this file")
     static let anonymisedOption = Option(
         "anonymised", "keep|erase", help: "whether an order that WooCommerce has anonymised erases its customer")

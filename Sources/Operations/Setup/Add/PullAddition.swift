@@ -143,9 +143,15 @@ struct PullAddition {
 
     func confirm(_ preview: PullPreview) throws {
         let question = isNew ? "Add this source?" : "Change this source?"
-        if change.caller.confirms(question, suggestion: !preview.areMostRejected) { return }
-        let reason = ", because most orders would be rejected. To go on all the same, add --yes"
-        throw TextFailure(text: "nothing was changed" + (change.caller.isInteractive ? "" : reason))
+        // Scripts from before this question cannot answer it.
+        let goesOn = !preview.areMostRejected || !change.caller.isInteractive
+        guard change.caller.confirms(question, suggestion: goesOn) else {
+            throw TextFailure(text: "nothing was changed")
+        }
+        if preview.areMostRejected {
+            change.reporter.notice(
+                "Warning: most orders would be rejected. 'rfmd status' then says how to count them\n")
+        }
     }
 
     private func introduction(orderCount: Int?, every: Int64) -> [String] {
