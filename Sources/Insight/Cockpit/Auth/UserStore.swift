@@ -18,6 +18,15 @@ package final class UserStore: CredentialStore, Sendable {
         /// ends.
         var failedAttempts: [String: (count: Int, lockedUntil: Int64)] = [:]
 
+        var hasOwner: Bool { users.values.contains { $0.role == .owner && $0.isConfirmed } }
+
+        /// Returns the user with exactly this name, or else the only one whose name differs in case alone.
+        func user(typedAs name: String) -> String? {
+            if users[name] != nil { return name }
+            let similar = users.keys.filter { $0.differsAtMostInCase(from: name) }
+            return similar.count == 1 ? similar[0] : nil
+        }
+
         func confirmedUser(_ name: String) -> User? { users[name].flatMap { $0.isConfirmed ? $0 : nil } }
     }
 
@@ -108,9 +117,9 @@ package final class UserStore: CredentialStore, Sendable {
         }
     }
 
-    package func remove(_ name: String) throws(TextFailure) {
+    package func remove(_ name: String, keepsOwner: Bool = false) throws(TextFailure) {
         try requireUser(name)
-        try update { $0.users[name] = nil }
+        try update(keepsOwner: keepsOwner) { $0.users[name] = nil }
     }
 
     /// Unlike `set`, this cannot bring back a user or a role that is taken away while the hash is being computed.
@@ -125,7 +134,7 @@ package final class UserStore: CredentialStore, Sendable {
 
     func setRole(of name: String, to role: Role) throws(TextFailure) {
         try requireUser(name)
-        try update { $0.users[name]?.role = role }
+        try update(keepsOwner: true) { $0.users[name]?.role = role }
     }
 
     package func confirm(_ name: String) throws(TextFailure) {
@@ -150,11 +159,15 @@ package final class UserStore: CredentialStore, Sendable {
         }
     }
 
-    /// Applies a change. The change takes effect only after it has been written to disk.
-    private func update(_ body: (inout State) -> Void) throws(TextFailure) {
+    /// Applies a change. The change takes effect only after it has been written to disk. `keepsOwner` refuses it if it
+    /// takes away the last owner, as when two owners demote each other at once.
+    private func update(keepsOwner: Bool = false, _ body: (inout State) -> Void) throws(TextFailure) {
         try state.withLock { state throws(TextFailure) in
             var next = state
             body(&next)
+            if keepsOwner && state.hasOwner && !next.hasOwner {
+                throw TextFailure(text: "the last owner must stay: make somebody else an owner first")
+            }
             let lines = next.users.map { name, user in
                 CredentialFile.Line(fields: [name, user.role.verb, user.hash], isConfirmed: user.isConfirmed)
             }
@@ -167,7 +180,10 @@ package final class UserStore: CredentialStore, Sendable {
 
     /// Checks a password. After five wrong passwords the name is locked out for a minute, whether or not the user
     /// exists.
-    package func signIn(_ name: String, password: String) -> SignInResult {
+    package func signIn(_ typed: String, password: String) -> SignInResult {
+        // The spellings of an unknown name share their lockout too.
+        let found = state.withLock { $0.user(typedAs: typed) }
+        let name = found ?? typed.lowercased()
         let now = TrustedClock.monotonic()
         // Count the attempt before checking the password, so that concurrent attempts cannot exceed the limit.
         let (user, remainingLockout) = state.withLock { state -> (User?, Int64) in
@@ -178,7 +194,7 @@ package final class UserStore: CredentialStore, Sendable {
             }
             let isLast = attempts.count + 1 >= UserStore.maxFailedAttempts
             state.failedAttempts[name] = (isLast ? 0 : attempts.count + 1, isLast ? now + UserStore.lockoutDuration : 0)
-            return (state.confirmedUser(name), 0)
+            return (found.flatMap(state.confirmedUser), 0)
         }
         if remainingLockout > 0 { return .lockedOut(seconds: (remainingLockout + 999) / 1_000) }
         // Verify a hash for unknown names too. Otherwise the response time would reveal which users exist.
@@ -206,4 +222,8 @@ package final class UserStore: CredentialStore, Sendable {
     private func isValidPassword(_ password: String, _ hash: String) -> Bool {
         hashing.withLock { _ in crypto_pwhash_str_verify(hash, password, UInt64(password.utf8.count)) == 0 }
     }
+}
+
+extension String {
+    func differsAtMostInCase(from other: String) -> Bool { lowercased() == other.lowercased() }
 }

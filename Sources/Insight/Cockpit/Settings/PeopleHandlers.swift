@@ -49,8 +49,10 @@ struct PeopleHandlers {
     func invite() throws(Problem) -> HTTPResponse {
         let form = try Form(call.request)
         let (name, role) = (try form.newName(), try role(in: form))
-        guard users.role(of: name) == nil else {
-            throw Problem(code: .nameTaken, "there is already a user called '\(name)'", field: "name")
+        // An invitation for exactly this name is replaced.
+        let taken = users.users.map(\.name) + invitations.open.map(\.name).filter { $0 != name }
+        if let other = taken.first(where: name.differsAtMostInCase) {
+            throw Problem(code: .nameTaken, "there is already a user called '\(other)'", field: "name")
         }
         call.log("user_invited", "\(name): \(role)")
         return link(for: name, role)
@@ -78,7 +80,7 @@ struct PeopleHandlers {
         let name = try otherName(in: Form(call.request))
         let exists = users.role(of: name) != nil
         guard exists || invitations.open.contains(where: { $0.name == name }) else { throw Self.unknown(name) }
-        try change(name) { () throws(TextFailure) in if exists { try users.remove(name) } }
+        try change(name) { () throws(TextFailure) in if exists { try users.remove(name, keepsOwner: true) } }
         call.log("user_removed", name)
         return list()
     }
@@ -93,7 +95,7 @@ struct PeopleHandlers {
         }
     }
 
-    /// Owners cannot demote or remove themselves, so a shop always keeps one.
+    /// Owners cannot demote or remove themselves.
     private func otherName(in form: Form) throws(Problem) -> String {
         let name = try form.required("name")
         if name != call.principal.name { return name }
