@@ -59,6 +59,21 @@ import Testing
         ("list.csv", "email,Do not call\nann@shop.example,yes\n", false),
         ("customers_without_optouts.csv", "Email Address,First Name\nann@shop.example,Ann\n", false),
         ("export.csv", "Email Address,UNSUB_TIME,UNSUB_REASON\nann@shop.example,2026-03-01 09:00:00,\n", true),
+        // The suppression lists of SendGrid, Mailgun, Postmark, Amazon SES, Klaviyo, Brevo and listmonk.
+        ("export.csv", "email,created\nann@shop.example,1772355600\n", true),
+        ("export.csv", "status,reason,email,created\n5.1.1,550 No such user,ann@shop.example,1772355600\n", true),
+        ("export.csv", "address,code,error,created_at\nann@shop.example,550,No such user,2026-03-01\n", true),
+        (
+            "export.csv", "EmailAddress,SuppressionReason,Origin,CreatedAt\nann@shop.example,HardBounce,Recipient,\n",
+            true
+        ),
+        ("export.csv", "EmailAddress,Reason,LastUpdateTime\nann@shop.example,COMPLAINT,2026-03-01\n", true),
+        ("export.csv", "Email,Name,Email Suppressions\nann@shop.example,Ann,\"[{\"\"reason\"\": \"\"X\"\"}]\"\n", true),
+        ("export.csv", "EMAIL,LASTNAME,EMAIL_BLACKLISTED\nann@shop.example,Lee,Yes\n", true),
+        ("export.csv", "uuid,email,name,status\n1,ann@shop.example,Ann,blocklisted\n", true),
+        ("2026-03 suppressions.csv", "Email,Name\nann@shop.example,Ann\n", true),
+        ("not-unsubscribed.csv", "Email,Name\nann@shop.example,Ann\n", false),
+        ("export.csv", "email,status,created\nann@shop.example,active,2026-03-01\n", false),
         ("orders.csv", "order,email,total\n1,ann@shop.example,twelve\n", false),
         ("notes.txt", "Dear all\nplease write\nto\nann@shop.example\n", false),
     ])

@@ -118,7 +118,7 @@ package struct ConsentHeader {
         """)
     private static let optOuts = list(
         """
-        unsub, opt out, opted out, opt in out, suppressed, suppressions, marked as spam, spam complaint, spam report, abgemeldet, abmeld, \
+        unsub, opt out, opted out, opt in out, suppressed, suppressions, blocklisted, blacklisted, marked as spam, spam complaint, spam report, abgemeldet, abmeld, \
         abbestellt, ausgetragen, desabonn, desinscri, desuscri, dado de baja, disiscri, descadastr, afgemeld, afmeld, \
         uitgeschreven, wypisan, avregistr, odhlas, leiratkoz, abonelikten, отпис, відпис, 退订, 退訂, 取消订阅, 取消訂閱, \
         免打扰, 配信停止, 配信解除, 購読解除, 受信拒否, 配信拒否, 수신거부, 구독취소, 구독해지

@@ -44,6 +44,7 @@ struct OptOutList {
     private mutating func read(_ table: Table) throws(Refusal) -> Set<String> {
         var (header, optIns, optOuts) = ([String](), [Int](), [Int]())
         var all: [(row: Int, column: Int, address: String)] = []
+        var isOfMailSystem = false
         try table.rows.rewind()
         while let row = try table.rows.next() {
             let cells = row.texts
@@ -51,6 +52,7 @@ struct OptOutList {
             if found.allSatisfy(\.isEmpty) {
                 if all.isEmpty && header.isEmpty && row.filledCount > 1 {
                     header = cells.map { $0.lowercased() }
+                    isOfMailSystem = Self.isOfMailSystem(cells)
                     let polarities = cells.map { ConsentHeader($0).polarity }
                     if !polarities.contains(.optOut) { optIns = cells.indices.filter { polarities[$0] == .optIn } }
                     optOuts = cells.indices.filter { polarities[$0] == .optOut && Self.isAboutMail(cells[$0]) }
@@ -66,7 +68,9 @@ struct OptOutList {
                     "--opt-outs: \(table.name), row \(row.number) says '\(word)', but everybody in the file would be "
                         + "opted out. Export only those who have opted out, or pass the file with --customers")
             }
-            statements.insert(row.filledCount == 1 && header.isEmpty ? .onlyAddress : Self.statement(cells, optOuts))
+            let said = Self.statement(cells, optOuts)
+            let isBare = row.filledCount == 1 && header.isEmpty || said == .nothing && isOfMailSystem
+            statements.insert(isBare ? .onlyAddress : said)
             for (column, addresses) in found.enumerated() {
                 all += addresses.map { (row.number, header.isEmpty ? 0 : column, $0) }
             }
@@ -79,11 +83,36 @@ struct OptOutList {
 
     private static func isAboutMail(_ header: String) -> Bool { ConsentHeader(header).coversEmail }
 
+    /// Whether the header is that of a suppression list, which has only the address, a time and perhaps a reason.
+    /// SendGrid, Mailgun, Postmark, Amazon SES and SparkPost write such lists.
+    private static func isOfMailSystem(_ header: [String]) -> Bool {
+        let names = Set(header.map(ConsentHeader.compact))
+        // Without a reason, a status may as well say that somebody has subscribed.
+        let known = suppressionColumns.union(names.contains("reason") ? ["status"] : [])
+        return names.isSubset(of: known)
+    }
+
+    private static let suppressionColumns = Set(
+        ConsentHeader.list(
+            """
+            email, email address, address, recipient, created, created at, updated, last update time, timestamp, reason, \
+            suppression reason, origin, code, error, ip, tag, tags, type, source, description, subaccount id
+            """))
+
+    private static let optOutWords = Set(
+        ConsentHeader.list(
+            """
+            unsubscribed, unsubscribe, opted out, 已退订, suppressed, user suppressed, manual suppression, blocklisted, blacklisted, bounce, \
+            bounced, hard bounce, cleaned, complaint, spam complaint, spam report
+            """))
+
     /// `optOuts` are the columns that ask whether the person has opted out, or when or why.
     private static func statement(_ cells: [String], _ optOuts: [Int]) -> Statement {
-        if cells.contains(where: { $0.lowercased().contains(/^(unsubscribed|opted.out|已退订)$|user_suppressed/) }) {
-            return .optedOut
+        // Klaviyo lists each suppression with its reason, in JSON.
+        func isStated(_ cell: String) -> Bool {
+            cell.contains("\"reason\":") || optOutWords.contains(ConsentHeader.compact(cell))
         }
+        if cells.contains(where: isStated) { return .optedOut }
         let answers = optOuts.filter(cells.indices.contains).map { cells[$0] }
         let flags = answers.map { ConsentHeader.yesOrNo($0, beside: []) }
         if flags.contains(true) || answers.contains(where: { $0.contains(/\b(19|20)[0-9]{2}\b/) }) { return .optedOut }
@@ -112,9 +141,13 @@ struct OptOutList {
     /// Whether the file shows that everybody in it has opted out. Its name counts only if no row says anything, because
     /// a row that is silent beside others belongs to a customer who has not.
     var isEvident: Bool {
-        let isNamed = name.lowercased().contains(/^(unsubscribe[ds]|opt.?outs?|退订)/)
+        let words = name.lowercased()
+        let isNamed =
+            words.contains(
+                /unsubscribe[ds]|opt.?out|退订|suppress|b(lo|la)cklist|bounces|complaints|spam.?reports|^cleaned/)
+            && !words.contains(/(^|[^a-z])(without|no|non|not|except|minus|excl[a-z]*)[^a-z]|未|不/)
         return rowsWithoutAddress.count + headingCount <= addresses.count
-            && (statements == [.onlyAddress] || statements == [.optedOut] || isNamed && statements == [.nothing])
+            && (statements.isSubset(of: [.onlyAddress, .optedOut]) || isNamed && statements == [.nothing])
     }
 
     /// The report's lines about this list.
