@@ -4,7 +4,7 @@ import { h, t, small, bestName, day, icon, ladderName, ordered, ownName, playboo
 import { triggered } from './audience.js';
 import { draftOf, isOnce, localTime, nextVariant, templateValues, triggerKey } from './campaign-draft.js';
 import { valuesOf, variantsOf, VARIOUS } from './campaign-draft.js';
-import { previewOf } from './campaign-preview.js';
+import { FLOW_EVENT, isMarketing, nobodyQuestion, previewOf } from './campaign-preview.js';
 import { attempt, inputField, InvalidField, selectField } from './dialog.js';
 import { apply, confirmation, loadEdits, mayManage } from './edits.js';
 import { inWords } from './meaning.js';
@@ -147,7 +147,8 @@ function destinationField({ edits, values, first }) {
     (hasKafka || !first.to) && ['', t(hasKafka ? 'form.to.own' : 'form.to.none')],
   ];
   const advice = edits.destinations.length ? 'oneoff.to' : 'oneoff.no.destination';
-  return [selectField('to', t('setting.to'), options.filter(Boolean), values.to), hint(t(advice))];
+  const event = isMarketing(edits, values.to) && [' ', t('form.event.hint', { event: FLOW_EVENT })];
+  return [selectField('to', t('setting.to'), options.filter(Boolean), values.to), hint([t(advice), event])];
 }
 
 /** @type {(variants: Object[], index: number, key: string, label: string, attributes: Object, unit?: string) => HTMLElement} */
@@ -220,7 +221,10 @@ async function sendTest(form) {
     throw error.status === 502 ? new InvalidField('', t('form.test.failed', { x: error.message })) : error;
   });
   const destinations = new Set(sent.map(({ destination }) => ownName(destination)));
-  return t('form.test.sent', { n: sent.length, to: [...destinations].join(t('comma')) });
+  const words = { n: sent.length, to: [...destinations].join(t('comma')) };
+  if (sent.every(each => each.to_test_address)) return t('form.test.sent.address', words);
+  const canBeSet = session.settings && sent.some(({ destination }) => isMarketing(form.edits, destination));
+  return t('form.test.sent', words) + (canBeSet ? ` ${t('form.test.set')}` : '');
 }
 
 /** @type {(form: Form, draft: import('./edits.js').Draft, confirm: boolean) => Promise<void>} */
@@ -253,6 +257,7 @@ function agreement(form, draft, preview) {
     { onsubmit, tabindex: -1, 'aria-label': t('edit.next') },
     previewOf(form, draft, preview),
     confirmation(preview),
+    trigger !== 'now' && nobodyQuestion(preview),
     problem,
     (trigger !== 'now' || counts.reached > 0) && h('button', { class: 'primary' }, t(action)),
   );

@@ -6,10 +6,17 @@ import { span } from './difference.js';
 import { impact } from './edits.js';
 import { inWords } from './meaning.js';
 import { quietNotice } from './one-off.js';
-import { outlook, playbooksOf, skips, tally } from './playbooks.js';
+import { outlook, playbooksOf, reachesNobody, skips, tally, withoutAddress } from './playbooks.js';
 import { definitionOf } from './templates.js';
 
 /** @typedef {import('./campaign-draft.js').Form} Form */
+
+// The name under which a marketing system gets every action.
+export const FLOW_EVENT = 'rfm_action_due';
+const MARKETING = ['klaviyo', 'customerio', 'braze', 'segment'];
+
+/** @type {(edits: Object, name: string) => boolean} */
+export const isMarketing = (edits, name) => edits.destinations.some(each => each.name === name && MARKETING.includes(each.kind));
 
 /** @type {(cap: ?{times: number, days: number}) => string} */
 function capInWords(cap) {
@@ -22,7 +29,8 @@ function capInWords(cap) {
 function oneOffReach({ audience: [counts], cap }, once, typed) {
   const { left_out: consent, capped, held_out: held, sharing_inbox: shared, recipients, arms } = counts,
     skipped = skips({ consent, cap: capped + (counts.capped_by_sender ?? 0) }, cap),
-    losses = [...skipped, [t('reach.held_out'), held - counts.capped_held_out], shared && [t('tally.inbox'), shared]],
+    unreached = [...withoutAddress(counts), shared && [t('tally.inbox'), shared]],
+    losses = [...skipped, [t('reach.held_out'), held - counts.capped_held_out], ...unreached],
     offer = index => t('aside', { x: typed[index]?.code || t('tally.no.code') }),
     variants = arms.map(({ name, reached }, index) => name + offer(index) + t('colon') + num(reached)).join(t('comma'));
   return [
@@ -74,8 +82,13 @@ export function previewOf(form, draft, preview) {
     destinations = new Set(variantsOf(definition).flatMap(({ arm }) => arm.to ?? definition.to ?? []));
   return [
     once ? oneOffReach(preview, once, form.values.variants) : playbookReach(preview, !form.id),
-    destinations.size > 0 && small(t('form.id', { to: [...destinations].map(ownName).join(t('comma')), name })),
+    [...destinations].map(to => small(t(isMarketing(form.edits, to) ? 'form.event' : 'form.id', { to: ownName(to), name, event: FLOW_EVENT }))),
     cautions(form, draft.changes, preview),
     impact(preview),
   ];
 }
+
+/** @type {(preview: Object) => (HTMLElement | false)} Asks before a campaign starts with nobody left. */
+export const nobodyQuestion = ({ audience, reach }) =>
+  (audience.some(({ reached }) => !reached) || reach.some(reachesNobody)) &&
+  h('label', { class: 'warning' }, h('input', { type: 'checkbox', name: 'nobody', required: true }), t('tally.nobody.confirm'));

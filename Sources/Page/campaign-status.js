@@ -1,6 +1,6 @@
 // Says whether a campaign is running, waiting or sent, and where its card belongs.
 import { href, names } from './api.js';
-import { h, t, clock, day, DAY } from './ui.js';
+import { h, t, caution, clock, day, DAY } from './ui.js';
 import { quietNotice } from './one-off.js';
 import { latestDefinition, playbooksOf } from './playbooks.js';
 
@@ -12,8 +12,9 @@ import { latestDefinition, playbooksOf } from './playbooks.js';
  * @property {?Object} selection
  * @property {?Object} [definition] Its latest one, if the history of edits still has it.
  * @property {number} startedAt In ms, or 0 if that is unknown.
- * @property {?('starting'|'running'|'paused'|'ended'|'scheduled'|'waiting'|'sending'|'sent'|'stopped'|'unconfirmed'|'unsent')} status
+ * @property {?('starting'|'running'|'paused'|'ended'|'scheduled'|'waiting'|'sending'|'sent'|'stopped'|'unconfirmed'|'undelivered'|'unsent')} status
  * @property {number} [skipped] The messages that the sender has skipped, because the customer or their inbox had one.
+ * @property {[string, number][]} [undelivered] The messages that the sender has given up, by their cause.
  * @property {boolean} [isCorrected] Whether a later campaign was filled in from it.
  */
 
@@ -32,12 +33,20 @@ const skippedBySender = (delivery, id) =>
     .flatMap(({ actions }) => actions ?? [])
     .reduce((sum, arm) => sum + (arm.playbook === id ? arm.skipped_cap + arm.skipped_again : 0), 0);
 
+/** @type {(delivery: ?{destinations: Object[]}, id: string) => [string, number][]} */
+function undeliveredOf(delivery, id) {
+  const counts = new Map();
+  for (const { playbook, cause, count } of (delivery?.destinations ?? []).flatMap(({ undelivered }) => undelivered ?? []))
+    if (playbook === id) counts.set(cause, (counts.get(cause) ?? 0) + count);
+  return [...counts];
+}
+
 /**
  * A one-off campaign is active while it is configured, and stopped if a user removed it before its messages expired.
  * @type {(campaign: ?Campaign, sentAt: number,
- *   facts: {isActive: boolean, isQuiet: boolean, isStopped: boolean, skipped: number}) => Card['status']}
+ *   facts: {isActive: boolean, isQuiet: boolean, isStopped: boolean, skipped: number, givenUp: number}) => Card['status']}
  */
-function oneOffStatus(campaign, sentAt, { isActive, isQuiet, isStopped, skipped }) {
+function oneOffStatus(campaign, sentAt, { isActive, isQuiet, isStopped, skipped, givenUp }) {
   if (isActive && sentAt > Date.now()) return 'scheduled';
   const postponed = campaign?.postponed_until,
     enteredBy = postponed ? Date.parse(postponed) + SPREAD_MS : sentAt,
@@ -45,6 +54,8 @@ function oneOffStatus(campaign, sentAt, { isActive, isQuiet, isStopped, skipped 
     hasSkips = Object.values(campaign?.skipped ?? {}).some(Boolean),
     hasEntered = postponed ? Date.now() > enteredBy : recipients > 0 || hasSkips;
   if (hasEntered && total(campaign, 'delivered') + skipped >= recipients) return recipients ? 'sent' : 'unsent';
+  if (hasEntered && givenUp && total(campaign, 'delivered') + skipped + givenUp >= recipients)
+    return total(campaign, 'delivered') ? 'sent' : 'undelivered';
   if (isStopped && recipients) return 'stopped';
   if (isActive && Date.now() < enteredBy + (recipients ? DELIVERY_MS : SPREAD_MS)) return isQuiet ? 'waiting' : 'sending';
   return recipients ? 'unconfirmed' : 'unsent';
@@ -71,7 +82,8 @@ function cardOf({ id, phases }, edits, delivery, isQuiet) {
 
   const { definition, paused } = playbooksOf(edits).find(({ name }) => name === id) ?? {};
   const selection = current?.selection ?? (definition && { trigger: definition.trigger, where: definition.when });
-  const card = { id, phases, selection, definition: latestDefinition(edits, id) };
+  const undelivered = undeliveredOf(delivery, id);
+  const card = { id, phases, selection, undelivered, definition: latestDefinition(edits, id) };
   const once = selection?.trigger.once;
   if (!once) {
     const addedAt = editedAt(edits, id, ({ before }) => !before) || 0;
@@ -83,7 +95,8 @@ function cardOf({ id, phases }, edits, delivery, isQuiet) {
   const isActive = !edits || Boolean(definition);
   const isStopped = !isActive && editedAt(edits, id, ({ after }) => !after) < startedAt + EXPIRY_MS;
   const skipped = skippedBySender(delivery, id);
-  const status = paused ? 'paused' : oneOffStatus(current, startedAt, { isActive, isQuiet, isStopped, skipped });
+  const givenUp = undelivered.reduce((sum, [cause, count]) => sum + (cause === 'in_doubt' ? 0 : count), 0);
+  const status = paused ? 'paused' : oneOffStatus(current, startedAt, { isActive, isQuiet, isStopped, skipped, givenUp });
   return { ...card, startedAt, skipped, status };
 }
 
@@ -112,7 +125,7 @@ export const isChanging = ({ status, startedAt }) =>
   Boolean(status) && Math.abs(Date.now() - startedAt) < (status === 'sending' ? DELIVERY_MS : 60000);
 
 /** @type {(card: Card, quietUntil: ?string) => Array} What the status means, unless that is obvious. */
-export function statusNotes({ status, startedAt, skipped, selection, phases: [current] }, quietUntil) {
+export function statusNotes({ status, startedAt, skipped, undelivered = [], selection, phases: [current] }, quietUntil) {
   const counts = { a: total(current, 'delivered'), b: total(current, 'entered') },
     // The trigger of a one-off campaign ends only if its time was missed.
     missed = selection?.trigger?.once ? current?.skipped?.ended : 0,
@@ -126,5 +139,6 @@ export function statusNotes({ status, startedAt, skipped, selection, phases: [cu
       h('p', {}, t(`campaign.status.${status}.text`, counts), link),
     missed > 0 && h('p', {}, t('campaign.missed', { n: missed })),
     skipped > 0 && h('p', {}, t('campaign.skipped', { n: skipped })),
+    undelivered.map(([cause, n]) => caution(t(`campaign.undelivered.${cause}`, { n }))),
   ];
 }

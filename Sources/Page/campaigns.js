@@ -234,10 +234,10 @@ export default {
   every: 60000,
   async load({ q }) {
     const [edits, answer] = [await loadEdits(), await ask('campaigns', { where: scope(q) })],
-      hasOneOff = answer.campaigns.some(({ selection }) => selection?.trigger?.once),
-      // Only the sender knows what it has skipped. Without its answer, such messages count as unconfirmed.
-      status = hasOneOff ? await ask('status').catch(() => null) : null,
-      cards = cardsOf(answer, edits, status?.delivery);
+      isSending = answer.campaigns.some(({ selection }) => selection?.trigger),
+      // Only the sender knows what it has skipped or given up. Without its answer, such messages count as unconfirmed.
+      operations = isSending ? await ask('operations').catch(() => null) : null,
+      cards = cardsOf(answer, edits, operations?.delivery);
     return { ...answer, edits, cards, isChanging: cards.some(isChanging) };
   },
   figures: () => true,

@@ -7,7 +7,7 @@ import { explained } from './refusals.js';
 
 /**
  * @typedef {{id: string, role: string, kind: string, name: string, address: ?string, removable: boolean,
- *   fields: string[]}} Connection
+ *   fields: string[], test_to?: ?string}} Connection
  * @typedef {{kind: string, required: string[], optional: string[]}} Kind
  */
 
@@ -43,7 +43,7 @@ function chooseKind(kinds) {
 }
 
 /** @type {(connection: Connection) => HTMLElement[]} */
-function actions({ id, kind, removable, fields }) {
+function actions({ id, kind, removable, fields, test_to: testTo }) {
   const name = kindName(kind),
     button = (key, onclick) => h('button', { type: 'button', onclick }, t(key));
   const replace = () => {
@@ -59,24 +59,35 @@ function actions({ id, kind, removable, fields }) {
     note(t('connection.testing', { name }));
     ask('settings/test', {}, { id }).then(() => note(t('connection.works', { name })), error => note(explained(error)));
   };
+  const setTestTo = () => {
+    const input = inputField('test_to', t('connection.test.to.field'), { value: testTo ?? '', spellcheck: 'false' }),
+      words = { title: t('connection.test.to.title', { name }), text: t('connection.test.to.text'), action: t('connection.test.to.save') };
+    confirmWithPassword({ ...words, fields: input }, values => ask('settings/test-to', {}, { ...values, id }).then(renew));
+  };
   const remove = () => {
     const text = t(kind === 'woocommerce' ? 'connection.remove.shop' : 'connection.remove.text');
     confirmWithPassword({ title: t('connection.remove.title', { name }), text, action: t('connection.remove') }, values =>
       ask('settings/disconnect', {}, { ...values, id }).then(renew));
   };
-  return [button('connection.replace', replace), removable && [button('connection.test', test), button('connection.remove', remove)]];
+  return [
+    button('connection.replace', replace),
+    removable && button('connection.test', test),
+    testTo !== undefined && button('connection.test.to', setTestTo),
+    removable && button('connection.remove', remove),
+  ];
 }
 
 /** @type {(settings: {connections: Connection[], kinds: Kind[]}, problems: {text: string}[]) => HTMLElement} */
 export function connectionsCard({ connections, kinds }, problems) {
   const line = connection => {
-    const { kind, role, name, address } = connection,
+    const { kind, role, name, address, test_to: testTo } = connection,
+      tests = testTo && [' · ', t('connection.test.to.set', { x: testTo })],
       // A problem quotes the name of a pull or a destination, and gives a route's path.
       isFailing = problems.some(({ text }) => text.includes(role === 'route' ? ` ${name} ` : `'${name}'`));
     return h(
       'li',
       {},
-      h('div', {}, h('b', {}, kindName(kind)), h('p', {}, t(`connection.role.${role}`), ' · ', h('bdi', {}, address ?? name))),
+      h('div', {}, h('b', {}, kindName(kind)), h('p', {}, t(`connection.role.${role}`), ' · ', h('bdi', {}, address ?? name), tests)),
       isFailing && warnedTag(t('connection.failing')),
       menu(name, actions(connection)),
     );

@@ -28,6 +28,7 @@ const REMEDIES = {
   backup_unmounted: 'backup',
   backup_failed: 'backup',
   backup_overdue: 'backup',
+  backup_copy_overdue: 'status',
   backup_of_other_shop: 'status',
   actions_paused: 'resume',
   reload_rejected: 'reload',
@@ -40,7 +41,7 @@ const REMEDIES = {
   fit_outdated: 'status',
 };
 // The states of a destination that need nobody's attention.
-const CALM = ['ok', 'standby'];
+const CALM = ['ok', 'standby', 'holding'];
 
 const size = bytes => {
   const power = Math.min(4, Math.max(0, Math.floor(Math.log2(Math.max(bytes, 1)) / 10)));
@@ -222,12 +223,13 @@ const rejected = x =>
   );
 
 // Returns what to do about a destination, as pairs of a catalog key and an optional command.
-const remedies = ({ name, state, counts, is_full }) => {
+const remedies = ({ name, state, counts, is_full, held_for: hold }) => {
   // A name may begin with a hyphen, which a command would take for an option.
   const run = verb => `${rfmd(`deliver ${verb}`)} ${name.startsWith('-') ? '-- ' : ''}${name}`,
     commands = { failing: run('test'), gone: run('retry'), stalled: service('log', 'rfmd-deliver') };
   return [
     !CALM.includes(state) && [state, state === 'misconfigured' ? service('reload', 'rfmd-deliver') : commands[state]],
+    hold && [`held.${hold}`],
     is_full && ['full'],
     counts.refused + counts.in_doubt > 0 && ['review', run('list')],
     counts.lost > 0 && ['lost'],
@@ -243,7 +245,8 @@ const remedy = (text, line) => h('div', {}, small(withManualLinks(text)), line &
 
 function destination(d) {
   const count = (key, value = num(d.counts[key])) => deliveryFact(key, value),
-    waiting = d.counts.waiting + d.counts.sending;
+    waiting = d.counts.waiting + d.counts.sending - (d.held ?? 0),
+    state = (['ok', 'throttled'].includes(d.state) && (d.problem ?? (d.held && 'holding'))) || d.state;
   return h(
     'div',
     { class: 'destination' },
@@ -252,13 +255,14 @@ function destination(d) {
       { class: 'tags' },
       h('b', {}, ownName(d.name)),
       h('span', { class: 'tag' }, d.kind),
-      h('span', { class: CALM.includes(d.state) ? 'tag' : 'tag warned' }, t(`delivery.${d.state}`)),
+      h('span', { class: CALM.includes(state) ? 'tag' : 'tag warned' }, t(`delivery.${state}`)),
     ),
     d.reason && h('p', {}, h('code', {}, d.reason)),
     h(
       'dl',
       {},
       waiting > 0 && [count('waiting', num(waiting)), count('oldest', span(d.oldest_seconds))],
+      d.held > 0 && count('held', num(d.held)),
       count('done'),
       ['refused', 'in_doubt', 'lost', 'expired', 'withdrawn'].filter(key => d.counts[key] > 0).map(key => count(key)),
     ),

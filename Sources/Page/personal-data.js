@@ -24,10 +24,11 @@ function section(key, rows) {
 const present = rows => rows.filter(([, value]) => ![null, undefined, ''].includes(value)).map(([name, value]) => [name, `${value}`]);
 
 /** @type {(data: Object) => Array<[string, string]>} */
-function identity({ state, former_ids: formerIDs, profile }) {
+function identity({ state, former_ids: formerIDs, linked_ids: linkedIDs = [], profile }) {
   const values = { ...profile.attributes, ...profile.contacts, ...profile.consents };
   const attribute = ({ name, type }) => [fieldName(name), typeof values[name] === 'boolean' ? truthName(type, values[name]) : values[name]];
-  return present([[t('data.ids'), listed([state.customer_id, ...formerIDs])], ...(names.attributes ?? []).map(attribute)]);
+  const ids = [[t('data.ids'), listed([state.customer_id, ...formerIDs])], [t('data.linked'), listed(linkedIDs)]];
+  return present([...ids, ...(names.attributes ?? []).map(attribute)]);
 }
 
 /** @type {(data: Object) => Array<[string, string]>} */

@@ -21,6 +21,15 @@ export function skips(skipped, cap) {
   return reasons.map(reason => [t(reason === 'condition' ? 'tally.outside' : `skipped.${reason}`), skipped[reason] ?? 0]);
 }
 
+/** @type {(counts: {without_address?: number}) => [string, number][]} */
+export const withoutAddress = ({ without_address: n }) => (n ? [[t('tally.no.address'), n]] : []);
+
+/** @type {(reach: Object) => number} */
+const reached = reach => reach.actions - (reach.without_address ?? 0);
+
+/** @type {(reach: Object) => boolean} A playbook that has never been triggered may still reach somebody. */
+export const reachesNobody = reach => Boolean(reach.no_addresses) || (reach.triggered > 0 && reached(reach) === 0);
+
 /** @type {(reach: Object, isEstimate: boolean, cap?: Object) => HTMLElement[]} Whom it would have reached. */
 export function reachFigures(reach, isEstimate, cap) {
   const { conversion, holdout, detectable_lift: lift, detectable_lift_at_half: atHalf } = reach,
@@ -34,12 +43,13 @@ export function reachFigures(reach, isEstimate, cap) {
     !needed(lift) && !helpsToRaise && t('reach.no.lift'),
   ];
   const title = h('h3', {}, t('reach.title'), isEstimate && t('aside', { x: t('origin.estimated') }));
-  const losses = [...skips(reach.skipped, cap), [t('reach.held_out'), reach.held_out]];
-  return [title, tally([t('reach.triggered'), reach.triggered], losses, reach.actions), about(sentences.filter(Boolean).join(' '), isEstimate && t('reach.estimate'))];
+  const losses = [...skips(reach.skipped, cap), [t('reach.held_out'), reach.held_out], ...withoutAddress(reach)];
+  return [title, tally([t('reach.triggered'), reach.triggered], losses, reached(reach)), about(sentences.filter(Boolean).join(' '), isEstimate && t('reach.estimate'))];
 }
 
 /** @type {(reach: Object, cap?: Object) => Array} The same, and whether that is enough for a verdict. */
 export function outlook(reach, cap) {
+  if (reach.no_addresses) return [reach.triggered > 0 && reachFigures(reach, false, cap).slice(0, 2), caution(t('tally.no.addresses'))];
   if (!reach.triggered && reach.estimated.includes('clicks')) return [caution(t('reach.clicks'))];
   const verdict = reach.enough ? h('b', {}, t('reach.enough')) : caution(t(reach.holdout ? 'reach.few' : 'reach.blind'));
   return [reachFigures(reach, reach.estimated.length > 0, cap), verdict];

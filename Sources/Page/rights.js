@@ -1,6 +1,6 @@
 // The buttons on a customer's page for what that customer may ask of the shop.
 import { ask, href, may, names, renew, session } from './api.js';
-import { h, t, day, note, paragraph, titleOf, DAY } from './ui.js';
+import { h, t, day, note, paragraph, titleOf, withManualLinks, DAY } from './ui.js';
 import { openDialog, save } from './dialog.js';
 import { confirmWithPassword } from './password.js';
 import { personalDataPage } from './personal-data.js';
@@ -15,7 +15,8 @@ const consents = () => (names.attributes ?? []).filter(({ type }) => type === 'c
 /** @type {(c: Object) => void} */
 function optOut(c) {
   const text = paragraph(t('rights.opt.text'), consents().length > 1 && t('rights.opt.several'));
-  openDialog({ title: t('rights.opt.title', { name: titleOf(c) }), text, action: t('rights.opt') }, async () => {
+  const fields = h('p', {}, withManualLinks(t('rights.opt.reverse')));
+  openDialog({ title: t('rights.opt.title', { name: titleOf(c) }), text, fields, action: t('rights.opt') }, async () => {
     await ask('customer/opt-out', {}, { id: c.customer_id });
     note(t('rights.opt.done'));
     setTimeout(renew, SETTLE_MS);

@@ -5,6 +5,7 @@ import { folded } from './upload-meaning.js';
 import { downloadButton, reportButton } from './upload-problems.js';
 
 /** @typedef {{orders: number, amount: string}} Part Some of the orders, and their sum after refunds. */
+/** @typedef {{matching: number, customers: number}} OptOutReach */
 
 // A file is late a week after the end of its last day.
 const LATE_MS = 8 * DAY;
@@ -89,13 +90,24 @@ export function preview(result, choose) {
   ];
 }
 
-/** @type {(listed: {people: number, examples: string[], rows_left_out: number}) => HTMLElement} */
-export const optOutsCard = ({ people: n, examples, rows_left_out: leftOut }) =>
+/** @type {(listed: {people: number, examples: string[], rows_left_out: number}, reach: OptOutReach) => HTMLElement} */
+export const optOutsCard = ({ people: n, examples, rows_left_out: leftOut }, { matching, customers }) =>
   card(
     { title: t('optouts.title', { n }), note: leftOut > 0 && t('optouts.left', { n: leftOut }) },
-    h('p', { class: 'strip warned' }, icon('alert'), t('optouts.effect')),
+    h(
+      'div',
+      { class: 'strip warned' },
+      icon('alert'),
+      h('p', {}, h('b', {}, t('optouts.matching', { n: matching, all: customers })), ' ', t('optouts.effect')),
+    ),
     plainTable(t('optouts.examples'), [{ head: t('optouts.examples'), cell: address => h('bdi', {}, address) }], examples),
   );
+
+/** @type {(reach: OptOutReach) => HTMLElement[]} A list that stops nobody, or most, is asked about again. */
+export const optOutQuestions = ({ matching, customers }) =>
+  ['optouts.right', matching === 0 && 'optouts.none', 2 * matching > customers && 'optouts.most']
+    .filter(Boolean)
+    .map(key => h('label', {}, h('input', { type: 'checkbox', required: true }), t(key)));
 
 /** @type {(result: {reading: Object, report: string, mapping: string}) => HTMLElement[]} */
 export const readingDetails = ({ reading, report, mapping }) => [

@@ -5,7 +5,7 @@ import { authorName, explained } from './refusals.js';
 import { confirmationForm } from './upload-meaning.js';
 import { problemBox } from './upload-problems.js';
 import { answersCard, mappingOffer, questionsForm } from './upload-questions.js';
-import { missingCards, optOutsCard, preview, readingDetails } from './upload-preview.js';
+import { missingCards, optOutQuestions, optOutsCard, preview, readingDetails } from './upload-preview.js';
 import { forgetUndo, undoStrip } from './upload-undo.js';
 
 /**
@@ -193,13 +193,13 @@ function openParts(upload) {
       problem = upload.problem && problemBox(t('upload.problem.unfinished'), { message: upload.problem.detail });
     if (result.opt_outs) {
       const button = h('button', { class: 'primary' }, t('optouts.confirm', { n: result.opt_outs.people })),
-        tick = h('label', {}, h('input', { type: 'checkbox', required: true }), t('optouts.right'));
+        reach = result.comparison.opt_outs;
       const onsubmit = event => {
         event.preventDefault();
         confirm();
       };
-      const form = h('form', { class: 'stack', onsubmit }, h('fieldset', { class: 'card' }, tick), buttons(cancelButton, button));
-      return [problem, optOutsCard(result.opt_outs), form];
+      const form = h('form', { class: 'stack', onsubmit }, h('fieldset', { class: 'card' }, optOutQuestions(reach)), buttons(cancelButton, button));
+      return [problem, optOutsCard(result.opt_outs, reach), form];
     }
     const form = confirmationForm(upload, read, confirm, cancelButton);
     return [problem, preview(result, answer), ...missingCards(upload, read), given, form, readingDetails(result)];

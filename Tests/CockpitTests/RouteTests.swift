@@ -98,6 +98,7 @@ import Testing
         "POST /v1/settings/disconnect": .owner,
         "POST /v1/settings/cap": .owner,
         "POST /v1/settings/quiet-hours": .owner,
+        "POST /v1/settings/test-to": .owner,
         "POST /v1/settings/resume": .owner,
         "POST /v1/settings/backup": .owner,
 
@@ -188,8 +189,8 @@ import Testing
         #expect(
             paths == [
                 "/v1/customer/erase", "/v1/password", "/v1/people/invite", "/v1/people/reset", "/v1/people/role",
-                "/v1/people/remove", "/v1/settings/connect", "/v1/settings/secrets", "/v1/settings/disconnect",
-                "/v1/settings/resume", "/v1/settings/backup",
+                "/v1/people/remove", "/v1/settings/connect", "/v1/settings/secrets", "/v1/settings/test-to",
+                "/v1/settings/disconnect", "/v1/settings/resume", "/v1/settings/backup",
             ])
     }
 

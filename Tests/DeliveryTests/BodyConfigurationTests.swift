@@ -55,7 +55,7 @@ import Webhooks
         ("body: [1], events: alerts", "can check consent"), ("body: [1], events: identity", "can check consent"),
         ("body: [1], start: earliest", "would get old messages"),
         ("body: [1], to: lost", "can never match"), ("body: [1], method: GET", "not one of POST, PUT, PATCH"),
-        ("headers: { A: b }, test_to: a", "only to a webhook with a body"), ("method: PUT", "a signing secret"),
+        ("headers: { A: b }, test_to: a", "or a webhook with a body"), ("method: PUT", "a signing secret"),
         ("headers: { Authorization Bearer hush }", "'Name: value'"), ("headers: { A: b,hush }", "'Name: value'"),
         ("headers: hush", "'Name: value'"), ("headers: { A: hush, a: hush }", "duplicate header"),
         ("headers: { HOST: hush }", "sets this header itself"), (#"headers: { A: "hush\nb" }"#, "line break"),
@@ -94,7 +94,7 @@ import Webhooks
     }
 
     @Test func aMarketingSystemTakesItsTestAddressFromTheCommand() {
-        #expect(problems("key: k, test_to: a", kind: "klaviyo").contains("rfmd deliver test api --to ADDRESS"))
+        #expect(!problems("key: k, test_to: a", kind: "klaviyo").contains("test_to"))
     }
 
     @Test func eachArmMustFillTheBody() throws {

@@ -10,10 +10,14 @@ import shutil
 import sys
 
 from browser_client import PASSWORD, Klaviyo, await_link, opted_out
+from health import await_health
+from inboxes import send
+from managed import enter
 from manager import Manager
 from playwright.sync_api import Locator, expect, sync_playwright
 from processes import TIMEOUT
 from pulled_shop import PulledShop, buyer, fill_for_a_fit
+from reaching import open_shop
 from served_shop import Shop, empty_folder, temporary_shop
 from visit import Place
 
@@ -88,6 +92,8 @@ def invite_colleague(ada: Owner, name: str, customer: str) -> None:
         colleague.open_customer(customer)
         expect(colleague.main.get_by_text(colleague.words("rights.download"))).to_have_count(0)
         colleague.offered("rights.opt", colleague.main).click()
+        expect(colleague.dialog).to_contain_text("consent")
+        colleague.inspect("do-not-contact")
         colleague.confirm()
         expect(colleague.main.locator("h1")).to_contain_text(colleague.words("consent.refused"))
         colleague.button("password.change", colleague.page.locator(".side")).click()
@@ -98,11 +104,30 @@ def invite_colleague(ada: Owner, name: str, customer: str) -> None:
         colleague.quiet(isRefused=True)
 
 
+def decline_a_strangers_list(shop: Shop, ada: Owner) -> None:
+    (path := shop.other_folder / "suppressions.csv").write_text("email,created\nstranger@example.org,1772355600\n")
+    ada.go("upload")
+    ada.main.locator("input[type=file]").set_input_files(path)
+    expect(ada.main).to_contain_text(ada.words("optouts.none"))
+    ada.inspect("opt-outs-of-nobody")
+    ada.button("upload.cancel").click()
+    expect(ada.main.locator("input[type=file]")).to_be_attached()
+
+
+def set_test_address(ada: Owner) -> None:
+    ada.go("settings")
+    ada.choose("connection.test.to", "Klaviyo")
+    ada.inspect("test-address")
+    ada.submit(test_to="ada@example.org")
+    expect(ada.main).to_contain_text("ada@example.org")
+
+
 def upload_opt_outs(shop: Shop, ada: Owner) -> None:
     (path := shop.other_folder / "unsubscribed.csv").write_text(f"email\n{buyer(2)}\n{buyer(4)}\n")
     ada.go("upload")
     ada.main.locator("input[type=file]").set_input_files(path)
     expect(ada.main).to_contain_text(buyer(4))
+    expect(ada.main).to_contain_text(re.compile(r"stops 2 of|位客户中的 2 位"))
     ada.inspect("opt-outs")
     ada.main.get_by_role("checkbox").check()
     ada.button("optouts.confirm", n=2).click()
@@ -187,6 +212,8 @@ def run_shop(shop: Shop, woo: PulledShop, place: Place, language: str, width: in
         connect_shop(shop, woo, ada)
         connect_klaviyo(ada, klaviyo)
         invite_colleague(ada, "梅 <b>", buyer(0))
+        set_test_address(ada)
+        decline_a_strangers_list(shop, ada)
         upload_opt_outs(shop, ada)
         shop.wait_for("the fit", lambda: "fit_published" in shop.log or "in force" in shop.rfmd("fit --list"))
         start_win_back(ada)
@@ -198,6 +225,23 @@ def run_shop(shop: Shop, woo: PulledShop, place: Place, language: str, width: in
     shop.stop()
 
 
+def reach_nobody(shop: Shop, place: Place, language: str, width: int) -> None:
+    """The orders have no addresses, as a till exports them."""
+    open_shop(shop, Klaviyo(), with_address=0, without=25)
+    with enter(shop, place, language, width) as user:
+        user.open_form(audience="", name="Later", holdout="0", trigger="later", time="2099-01-02T09:30")
+        preview = user.preview_form()
+        expect(preview.locator("dd")).to_have_text(["25", "− 0", "− 0", "− 25", "0"])
+        expect(preview).to_contain_text("rfm_action_due")
+        expect(preview.get_by_label(user.words("tally.nobody.confirm"))).not_to_be_checked()
+        user.inspect("nobody")
+        send(shop, "name=spring&to=mail&holdout=0")
+        await_health(shop, "addresses_missing")
+        user.go("campaigns")
+        expect(user.card("spring").locator(".status.undelivered")).to_be_visible()
+        user.inspect("reached-nobody")
+
+
 def main() -> None:
     expect.set_options(timeout=TIMEOUT * 1000)
     with sync_playwright() as playwright:
@@ -207,6 +251,8 @@ def main() -> None:
         for language, width in ("en", 1280), ("zh-CN", 390):
             with temporary_shop() as shop, PulledShop(shop) as woo, empty_folder(shop):
                 run_shop(shop, woo, place, language, width)
+            with temporary_shop() as shop:
+                reach_nobody(shop, place, language, width)
 
 
 if __name__ == "__main__":

@@ -359,10 +359,15 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         expect_text(visit, ".campaign", "31 of 40")
         sound(visit, "campaigns-unconfirmed")
         skips = {"destinations": [{"actions": [{"playbook": "sale", "skipped_cap": 7, "skipped_again": 2}]}]}
-        page.route("**/v1/status", lambda route: route.fulfill(json={"delivery": skips}))
+        page.route("**/v1/operations", lambda route: route.fulfill(json={"delivery": skips}))
         page.reload()
         expect_text(visit, ".campaign:has(.status.sent)", "9 customers were skipped")
-        page.unroute("**/v1/status")
+        addressless = [{"playbook": "sale", "cause": "no_address", "count": 40}]
+        skips["destinations"] = [{"undelivered": addressless}]
+        advance("undelivered", 40, 0)
+        expect_text(visit, ".campaign", "Reached nobody", "40 messages were not sent", "no address")
+        sound(visit, "campaigns-undelivered")
+        page.unroute("**/v1/operations")
         sent = {"kind": "playbook", "name": "sale", "after": {"trigger": trigger, "to": "crm", "holdout": 0.2}}
         ended = {"kind": "playbook", "name": "sale", "before": sent["after"]}
         edits.update(objects=[], history=[{"time": hours(0), "changes": [change]} for change in (ended, sent)])

@@ -43,6 +43,29 @@ def own_destinations_in_trouble(place: Place) -> None:
             visit.quiet()
 
 
+def own_destinations_that_reach_nobody_or_are_held(place: Place) -> None:
+    listed = [
+        destination("mail", "klaviyo", refused=55) | {"problem": "addresses_missing"},
+        destination("crm", "braze", "throttled", waiting=200) | {"problem": "nothing_delivered"},
+        destination("sms", "webhook", waiting=44, done=9) | {"held": 44, "held_for": "quiet_hours"},
+    ]
+    found = problems("nothing_delivered", "addresses_missing", "backup_copy_overdue")
+    for language, width, words in (
+        ("en-US", 1280, ["reaches nobody", "accepts nothing", "held"]),
+        ("zh-CN", 390, ["无法送达", "不接受消息", "已暂缓"]),
+    ):
+        with Visit(place, language, width=width) as visit:
+            changes = {"delivery": {"problem": None, "destinations": listed}, "problems": found}
+            alter(visit, "operations", lambda answer, changes=changes: answer.update(changes))
+            visit.open("operations", ".destination")
+            states = visit.page.locator(".destination .tags > :last-child").all_inner_texts()
+            expect(states == words, f"the states are {states}")
+            visit.picture(f"destinations-unreached-{language}")
+            visit.fits()
+            visit.usable()
+            visit.quiet()
+
+
 def own_destinations_that_were_removed(place: Place) -> None:
     """Messages that wait for a removed destination are a problem, with their expiry and both ways out."""
     expiry = "2031-03-04T12:00:00.000Z"

@@ -124,6 +124,8 @@ def test_a_share_that_hangs_stops_nothing_else(shop: Shop) -> None:
     assert "backup_unreachable" in kinds(shop, "operations")
     expect_words(shop.rfmd("status"), "does not respond")
     expect(shop.readiness()[0], 200)
+    status, text = request(shop.data / "cockpit.socket", "/v1/settings/backup", b"{}")
+    assert status >= 400 and "does not respond" in text, text
     outage.unlink()
     shop.wait_for("the end of the problem", lambda: "does not respond" not in shop.rfmd("status"))
 

@@ -244,6 +244,18 @@ def test_an_owner_gets_the_last_good_backup_if_no_new_one_can_be_made(shop: Shop
     shop.wait_for("the problem", lambda: "backup_failed" in health(shop))
 
 
+def test_downloads_displace_no_nightly_backup(shop: Shop) -> None:
+    back_up(shop)
+    shop.configure(backup=shop.settings["backup"] | {"keep": 1})
+    shop.rfmd("reload")
+    shop.rfmd("backup")
+    (nightly,) = shop.folder.glob("backups/*.rfmbackup")
+    ada = add_user(shop, "ada", "owner")
+    for _ in range(3):
+        expect(ada.status("settings/backup", {"password": PASSWORD}), 200)
+    assert nightly.exists() and len(list(shop.folder.glob("backups/*.rfmbackup"))) == 2
+
+
 def test_a_downloaded_backup_restores_a_shop_that_its_owner_resumes(shop: Shop) -> None:
     back_up(shop)
     earlier = {file.read_bytes() for file in shop.folder.glob("backups/*.rfmbackup")}

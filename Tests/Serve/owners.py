@@ -5,6 +5,7 @@ import json
 import re
 
 from browser_client import PASSWORD, Client, add_user, opted_out, token_of
+from processes import request
 from served_shop import Shop, expect, expect_words
 from silence import DAY
 from uploader import Uploader, start_with_uploads
@@ -94,7 +95,7 @@ def test_every_route_needs_its_role_and_the_password(shop: Shop) -> None:
     shop.start(**SETTINGS)
     users = {role: add_user(shop, role, role) for role in ROLES}
     guarded = ["customer/erase", *(f"people/{word}" for word in ("invite", "reset", "role", "remove"))]
-    guarded += [f"settings/{word}" for word in ("connect", "secrets", "disconnect", "resume", "backup")]
+    guarded += [f"settings/{word}" for word in ("connect", "secrets", "test-to", "disconnect", "resume", "backup")]
     posted = guarded + [f"settings/{word}" for word in ("test", "cap", "quiet-hours")]
     program = Client(shop.ports["cockpit"])
     program.headers |= Uploader(shop).headers
@@ -167,8 +168,68 @@ def test_an_upload_recognises_a_list_of_opt_outs(shop: Shop) -> None:
         mei.cancel(customers)
     upload = mei.read(mei.store({"list.txt": "\ufeffAnn@Example.org\r\nben@example.org\r\n"}))
     expect(upload["result"]["opt_outs"], {"people": 2, "examples": [ANN, "ben@example.org"], "rows_left_out": 0})
+    expect(upload["result"]["comparison"]["opt_outs"], {"matching": 2, "customers": 3})
     expect(opted_out(shop), set())
     mei.send(upload)
     shop.wait_for("the opt-outs", lambda: {"c-ann", "c-ben"} <= opted_out(shop))
     assert "c-cy" not in opted_out(shop)
     expect(mei.call("GET", "")["latest"][0]["opt_outs"], 2)
+
+
+def test_somebody_with_only_an_opt_out_is_findable_but_not_announced(shop: Shop) -> None:
+    start_with_uploads(shop, **SETTINGS)
+    order(shop, "c-ben", 0)
+    shop.wait_for("the order", shop.totals)
+    refusal = {"type": "profile", "event_id": "no", "customer_id": ANN, "attributes": {"marketing": False}}
+    expect(shop.post(refusal | {"occurred_at": datetime.datetime.now(datetime.UTC).isoformat()}), 200)
+    shop.wait_for("the opt-out", lambda: opted_out(shop) == {ANN})
+    mei = Uploader(shop)
+    upload = mei.read(mei.store({"list.txt": f"{ANN}\n"}))
+    expect(upload["result"]["comparison"]["opt_outs"], {"matching": 0, "customers": 1})
+    for end in shop.kill, shop.stop:
+        end()
+        shop.start()
+    order(shop, "c-cy", 0)
+    shop.wait_for("a later event", lambda: ("c-cy", "first") in shop.crm.moves())
+    assert not any(ANN.encode() in body for body in shop.crm.bodies)
+    order(shop, ANN, 0)
+    shop.wait_for("her first event", lambda: (ANN, "first") in shop.crm.moves())
+    expect([event["data"]["from"] for event in map(json.loads, shop.crm.bodies) if event["subject"] == ANN], [None])
+
+
+def test_the_search_and_the_download_cover_every_linked_id(shop: Shop) -> None:
+    shop.start(**SETTINGS)
+    order(shop, "c-ann", 2, also=["cookie-77"], attributes={"email": "Earlier@example.org"})
+    order(shop, "c-ann", 1, attributes={"email": ANN})
+    order(shop, "c-ben", 0, also=["cookie-88"], attributes={"email": "ben@example.org"})
+    ada, viewer = add_user(shop, "ada", "owner"), add_user(shop, "vi", "viewer")
+
+    def found(user: Client, text: str) -> list[str]:
+        return [row["customer_id"] for row in user.call(f"customers?q={text}")["rows"]]
+
+    shop.wait_for("the orders", lambda: len(shop.totals()) == 2)
+    for text in "EARLIER@example.org", "cookie-77":
+        shop.wait_for(f"a search for {text}", lambda text=text: found(ada, text) == ["c-ann"])
+    expect(found(viewer, "earlier@example.org"), [])
+    data = json.dumps(ada.call("customer/data?id=c-ann"))
+    assert "earlier@example.org" in data and "cookie-77" in data and not re.search("cookie-88|ben@", data), data
+
+
+def test_a_name_may_differ_in_case_only_if_that_is_unambiguous(shop: Shop) -> None:
+    shop.start()
+    ada = add_user(shop, "Ada", "owner")
+    expect(Client(shop.ports["cockpit"]).sign_in("ADA").call("session")["name"], "Ada")
+    invite(ada, "Bo")
+    expect([ada.refusal("people/invite", name=name, role="editor") for name in ("ada", "bo")], 2 * ["name_taken"])
+    expect(add_user(shop, "ada", "viewer").call("session")["name"], "ada")
+    expect(ada.status("session", {"name": "ADA", "password": PASSWORD}), 401)
+
+
+def test_the_page_never_takes_the_last_owner_away(shop: Shop) -> None:
+    """The socket has no account of its own, just like an owner whom the other has demoted during her request."""
+    shop.start()
+    ada = add_user(shop, "ada", "owner")
+    for path in "role", "remove":
+        status, text = request(shop.data / "cockpit.socket", f"/v1/people/{path}", b'{"name":"ada","role":"viewer"}')
+        assert status >= 400 and "the last owner" in text, text
+    expect([each["role"] for each in ada.sign_in("ada").call("people")["people"]], ["owner"])

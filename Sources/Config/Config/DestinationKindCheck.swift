@@ -38,9 +38,10 @@ enum DestinationKindCheck {
                         + kind.identifiers.joined(separator: ", ")
             }
         }
-        if !destination.hasBody {
-            let advice = kind.isMarketing ? ", and run 'rfmd deliver test \(destination.name.value) --to ADDRESS'" : ""
-            check(destination.testAddress) { _ in "applies only to a webhook with a body: remove it\(advice)" }
+        if !destination.hasBody && !kind.isMarketing {
+            check(destination.testAddress) { _ in
+                "applies only to a marketing system or a webhook with a body: remove it"
+            }
         }
         if destination.hasBody, destination.startsAtEarliest, let location = entry.value["start"] {
             problems.add(location, "\(entry.key).start", "with a body, customers would get old messages: remove it")

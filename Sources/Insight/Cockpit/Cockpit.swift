@@ -77,6 +77,8 @@ package final class Cockpit: Sendable {
         package var recentProblems: @Sendable () -> [HealthProblem.Kind] = { [] }
         /// Returns which sources have stopped, or nil if the daemon does not report that.
         package var sources: @Sendable () -> SourcesReport? = { nil }
+        /// Returns nil while they have not been read.
+        package var linkedIDs: @Sendable () -> LinkedIDs? = { LinkedIDs() }
         /// Returns the body of the /status response of the sender, `rfmd deliver`, or nil if no destination is
         /// configured.
         package var senderStatus: SenderStatusFetcher?

@@ -35,6 +35,7 @@ package struct ImportComparison {
     private var knownUntil: (day: String, hasGap: Bool)?
     /// Whether the files have new columns and no known customer, as a list of suppliers' bills would.
     private var isUnfamiliar = false
+    private var optOuts: OptOutReach?
 
     private static let maxExamples = 5
 
@@ -49,8 +50,17 @@ package struct ImportComparison {
         if shardsLeft == 0 { throw TextFailure(text: "there is no state to compare with yet: start rfmd first") }
         var finished: Set<String> = []
         isUnfamiliar = importer.isLayoutNew
+        if let listed = importer.listedOptOuts {
+            let links = LinkedIDs()
+            // A user who may not read that topic still gets the customers who have the addresses now.
+            if live.counts[live.outputs.intake] != nil {
+                _ = try? IntakeStateSearch.forEachRecord(in: live.outputs.intake, live.reader, links.apply)
+            }
+            optOuts = OptOutReach(listed.addresses, links)
+        }
         try ShardCopies(configuration, live).forEachShard(from: options.loaded) { shard throws(TextFailure) in
             shardsLeft -= 1
+            optOuts?.add(shard.customers)
             let knownCount = shard.customers.customerCount
             isAnnounced = isAnnounced || options.announces && shard.engine.endOfHistory != nil
             if let time = shard.engine.ordersKnownUntil {
@@ -148,6 +158,7 @@ package struct ImportComparison {
                 + "from \(amount($0.before.net)) to \(amount($0.after.net))"
         }
         lines.append("  \(known.orders.counted("order is", "orders are")) already known: \(amount(known.amount))")
+        if let optOuts { lines.append(optOuts.line) }
         if let knownUntil, knownUntil.hasGap {
             lines.append(
                 "Warning: rfmd's orders end on \(knownUntil.day), and the files begin more than three days later. If a file is "
@@ -186,5 +197,6 @@ package struct ImportComparison {
             }
         }
         json.object("known") { write([.known]) }
+        if let optOuts { json.object("opt_outs") { optOuts.write(to: json) } }
     }
 }

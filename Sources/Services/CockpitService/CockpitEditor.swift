@@ -72,6 +72,10 @@ extension LiveConfiguration: RuleFile {
         file.settings.destinations.first { $0.name.value == destination && !$0.kind.isChat }?.contact?.value
     }
 
+    package func hasTestAddress(_ destination: String) -> Bool {
+        file.settings.destinations.contains { $0.name.value == destination && $0.testAddress != nil }
+    }
+
     package func consent(for destination: String) -> String? { file.settings.consent(for: destination) }
     package func definitions(ofPreset name: String) -> Definitions? { Configuration.definitions(ofPreset: name) }
     package func base(of object: Edit.Object) -> Digest? { file.base(of: object) }

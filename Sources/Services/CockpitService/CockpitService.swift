@@ -79,6 +79,7 @@ package final class CockpitService {
         let fits = fits
         sources = SourcesFeed(configuration, client)
         options.sources = { [sources] in sources.report }
+        options.linkedIDs = { [sources] in sources.linkedIDs }
         let live = LiveConfiguration(configuration)
         editor = settings.allowsEditing ? CockpitEditor(live, fits, client, logger) : nil
         options.editor = editor

@@ -7,9 +7,11 @@ import Rules
 
 extension PlaybookReach {
     /// Replays the past up to `end` as if `version` had always been in force. Its rules must be valid. `maxCustomers`
-    /// and `maxOrders` cap the sample size, to limit running time and memory use.
+    /// and `maxOrders` cap the sample size, to limit running time and memory use. `contacts` has the attribute that
+    /// each destination needs.
     package init<Source: CustomerSource>(
-        _ source: Source, _ version: Version, until end: Int64, maxCustomers: Int = 50_000, maxOrders: Int = 500_000
+        _ source: Source, _ version: Version, until end: Int64, contacts: [String: String] = [:],
+        maxCustomers: Int = 50_000, maxOrders: Int = 500_000
     ) throws(Source.Failure) {
         let rules = version.ruleset(with: version.fit)
         let total = try source.scan { engine, _ in engine.customerCount }.reduce(0, +)
@@ -26,7 +28,13 @@ extension PlaybookReach {
         let parts = try source.scan { engine, _ in
             let reader = CustomerReader(engine, query, at: end)
             let ordinals = (0..<reader.customerCount).filter { sample.contains($0, reader) }
-            return (events: RebuiltEvents(reader, ordinals, before: end + 1), customers: ordinals.count)
+            let reachable = contacts.mapValues { attribute in
+                let field = rules.schema.attributes.firstIndex { $0.name == attribute }
+                return ordinals.filter { field.flatMap(reader.portrait(of: $0).text) != nil }
+                    .map { reader.withID($0) { [UInt8]($0) } }
+            }
+            let events = RebuiltEvents(reader, ordinals, before: end + 1)
+            return (events: events, customers: ordinals.count, reachable: reachable)
         }
         var (events, gaps) = (EventLog(), RebuiltEvents.Gaps())
         for part in parts {
@@ -37,11 +45,19 @@ extension PlaybookReach {
         let engine = Engine(rules: rules, hashKey: Genesis.fixedHashKey, indexSeed: .random(in: 0 ... .max))
         let counter = ReachCounter(engine)
         events.play(engine, until: end, onEffect: counter.record)
-        self = counter.reach(until: end)
+        var reachable = contacts.mapValues { _ in Set<[UInt8]>() }
+        for (destination, ids) in parts.flatMap(\.reachable) { reachable[destination]?.formUnion(ids) }
+        self = counter.reach(until: end) { id, playbook, arm in
+            let destination = zip(playbook.arms, playbook.destinations).first { $0.0.name == arm }?.1
+            return destination.flatMap { reachable[$0]?.contains(id) } == false
+        }
 
         let sampled = parts.reduce(0) { $0 + $1.customers }
         for (index, playbook) in rules.playbooks.enumerated() {
             playbooks[index].estimates = estimates(playbook, version, rules, gaps)
+            let destinations = playbook.source.destinations
+            playbooks[index].hasNoAddresses =
+                !destinations.isEmpty && destinations.allSatisfy { $0.flatMap { reachable[$0] }?.isEmpty == true }
             guard size < total else { continue }
             playbooks[index].scale(by: Double(total) / Double(max(1, sampled)))
             playbooks[index].estimates.insert(.sample, at: 0)

@@ -21,6 +21,10 @@ package struct PlaybookReach: Sendable {
         package var customers = 0
         package var heldOut = 0
         package var actions = 0
+        /// The actions whose customers lack the contact that their destination needs.
+        package var withoutAddress = 0
+        /// Whether every arm needs a contact that no customer has.
+        package var hasNoAddresses = false
         package var skipped: [PlaybookReason: Int] = [:]
         /// The share of customers who ordered within the playbook's measurement window after their entry, or nil if no
         /// window has ended.
@@ -42,6 +46,7 @@ package struct PlaybookReach: Sendable {
         mutating func scale(by factor: Double) {
             func scaled(_ count: Int) -> Int { Int((Double(count) * factor).rounded()) }
             (heldOut, actions, skipped) = (scaled(heldOut), scaled(actions), skipped.mapValues(scaled))
+            withoutAddress = scaled(withoutAddress)
             customers = min(scaled(customers), entered)
         }
     }

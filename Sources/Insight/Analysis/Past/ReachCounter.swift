@@ -6,7 +6,8 @@ import Rules
 
 package final class ReachCounter {
     private enum Result {
-        case action, heldOut
+        case action(arm: String)
+        case heldOut
         case skipped(PlaybookReason)
     }
 
@@ -39,7 +40,8 @@ package final class ReachCounter {
             let index = playbooks.firstIndex(where: { $0.name.utf8.elementsEqual(effect.name) })
         else { return }
         let reason = effect.from.flatMap { PlaybookReason(rawValue: String(decoding: $0, as: UTF8.self)) }
-        let entry: Result = Assignment.holdoutName.utf8.elementsEqual(effect.to) ? .heldOut : .action
+        let arm = String(decoding: effect.to, as: UTF8.self)
+        let entry: Result = arm == Assignment.holdoutName ? .heldOut : .action(arm: arm)
         records[index].append(
             Record(
                 time: effect.decidedAt, customer: Array(effect.customer), result: reason.map(Result.skipped) ?? entry))
@@ -50,13 +52,17 @@ package final class ReachCounter {
     }
 
     /// Returns the reach for the 90 days up to `end`, which is the time that the engine has reached.
-    package func reach(until end: Int64) -> PlaybookReach {
+    package func reach(
+        until end: Int64, lacksAddress: (_ id: [UInt8], PlaybookSource, _ arm: String) -> Bool = { _, _, _ in false }
+    ) -> PlaybookReach {
         let counts = zip(playbooks, records).map { playbook, records in
             var counts = PlaybookReach.Counts(playbook: playbook)
             var customers: Set<[UInt8]> = []
             for record in records where record.time > end - PlaybookReach.period {
                 switch record.result {
-                case .action: counts.actions += 1
+                case .action(let arm):
+                    counts.actions += 1
+                    if lacksAddress(record.customer, playbook, arm) { counts.withoutAddress += 1 }
                 case .heldOut: counts.heldOut += 1
                 case .skipped(let reason):
                     counts.skipped[reason, default: 0] += 1

@@ -54,6 +54,9 @@ extension Route {
         Route(.post, "/v1/settings/test", parameters: [], role: .owner) {
             call throws(Problem) in try call.settings().test()
         },
+        Route(.post, "/v1/settings/test-to", parameters: [], role: .owner, needsPassword: true) {
+            call throws(Problem) in try call.settings().setTestAddress()
+        },
         Route(.post, "/v1/settings/disconnect", parameters: [], role: .owner, needsPassword: true) {
             call throws(Problem) in try call.settings().remove()
         },

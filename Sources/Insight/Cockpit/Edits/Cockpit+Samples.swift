@@ -6,7 +6,7 @@ import Reporting
 import Rules
 import Worker
 
-/// A test action. It has no recipient, because the sender always names the same made-up customer.
+/// A test action. It has no recipient, because the sender always names `test_to`, or a made-up customer.
 package struct SampleAction: Sendable, Equatable {
     package var destination: String
     package var playbook: String
@@ -41,6 +41,7 @@ extension Cockpit {
             json.objects("sent", samples) { sample in
                 json.string("arm", sample.arm)
                 json.string("destination", sample.destination)
+                if state.file.hasTestAddress(sample.destination) { json.bool("to_test_address", true) }
             }
         }
     }

@@ -22,6 +22,8 @@ package protocol RuleFile: Sendable {
     var destinations: [(name: String, kind: String)] { get }
     /// Returns the contact attribute by which the sender tells this destination's inboxes apart.
     func contact(of destination: String) -> String?
+    /// Whether the destination's tests go to a real person.
+    func hasTestAddress(_ destination: String) -> Bool
     /// Returns the consent of a new playbook to this destination. Nil stands for all consents.
     func consent(for destination: String) -> String?
     func definitions(ofPreset name: String) -> Definitions?

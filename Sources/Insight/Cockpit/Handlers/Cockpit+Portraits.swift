@@ -5,7 +5,7 @@ import Reporting
 
 extension Cockpit {
     func portraits(_ request: HTTPRequest, _ principal: Principal) throws(Problem) -> HTTPResponse {
-        let query = try CustomerQuery(request.parameters, showsContacts: principal.canEdit)
+        let query = try customerQuery(request, principal)
         let movement = try MovementQuery(request.parameters)
         let layout = PortraitLayout.parameters.map { request.parameters[$0] }
         let key = "\(query) \(movement.map { "\($0)" } ?? "") \(layout)"

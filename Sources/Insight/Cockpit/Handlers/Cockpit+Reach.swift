@@ -4,6 +4,7 @@ import Analysis
 import Codec
 import HTTPServer
 import Reporting
+import Rules
 import Synchronization
 
 /// Lets only one request at a time replay past orders, to limit memory and CPU use.
@@ -33,6 +34,10 @@ extension Cockpit {
     private func replay(_ version: Version) throws(Problem) -> PlaybookReach {
         let end = try fitter.shards.scan { _, time in time }.compactMap(\.self).max() ?? options.now()
         if version.playbooks.isEmpty { return PlaybookReach(end: end, playbooks: []) }
-        return try PlaybookReach(fitter.shards, version, until: end)
+        var contacts: [String: String] = [:]
+        for case let destination? in version.playbooks.flatMap(\.destinations) {
+            contacts[destination] = options.editor?.file.contact(of: destination)
+        }
+        return try PlaybookReach(fitter.shards, version, until: end, contacts: contacts)
     }
 }

@@ -51,11 +51,14 @@ extension RouteCall {
             }
         }
         guard let state = parts.compactMap(\.self).last else { throw unknownCustomer(metadata) }
-        let (changes, calls) = (try allChanges(of: id), try allCalls())
+        let ids = cockpit.shards.allIDs(of: id)
+        let (changes, calls) = (try allChanges(of: ids), try allCalls())
+        let linked = cockpit.options.linkedIDs()?.all(of: ids[0]).filter { !ids.contains($0) }
         log("customer_data_downloaded")
         return cockpit.json { json in
             json.timestamp("as_of", cockpit.options.now())
             json.members(state.dropFirst().dropLast())
+            json.strings("linked_ids", (linked ?? []).map { String(decoding: $0, as: UTF8.self) })
             json.objects("history", changes ?? []) { change in
                 json.timestamp("at", change.at)
                 change.writeSubject(to: json)
@@ -65,16 +68,15 @@ extension RouteCall {
                 json.string("outcome", mark.outcome?.rawValue)
                 json.string("note", mark.note)
             }
-            let unavailable = (changes == nil ? ["history"] : []) + (calls == nil ? ["calls"] : [])
-            json.strings("omitted", Self.omissions + unavailable)
+            let unavailable = [("history", changes == nil), ("calls", calls == nil), ("linked_ids", linked == nil)]
+            json.strings("omitted", Self.omissions + unavailable.filter(\.1).map(\.0))
         }
     }
 
     private static let omissions = ["older_orders", "clicks", "records", "messages", "other_systems", "staff"]
 
-    private func allChanges(of id: [UInt8]) throws(Problem) -> [HistoryStore.StoredChange]? {
+    private func allChanges(of ids: [[UInt8]]) throws(Problem) -> [HistoryStore.StoredChange]? {
         guard let history = cockpit.history else { return nil }
-        let ids = cockpit.shards.allIDs(of: id)
         return try cockpit.readHistory { () throws(DatabaseFailure) in
             try history.store.changes(HistoryStore.Filter(), of: ids, limit: .max)
         }

@@ -12,6 +12,8 @@ package protocol ShopSettings: Sendable {
     func connect(_ kind: String, _ fields: [String: String]) throws(Problem) -> String
     func replaceSecrets(of id: String, _ fields: [String: String]) throws(Problem)
     func test(_ id: String) throws(Problem)
+    /// Nil removes the address.
+    func setTestAddress(of id: String, to address: String?) throws(Problem)
     func remove(_ id: String) throws(Problem)
     /// Nil removes the limit.
     func setCap(_ cap: (times: Int, days: Int)?) throws(Problem)
@@ -52,6 +54,17 @@ struct SettingsHandlers {
     func test() throws(Problem) -> HTTPResponse {
         try settings.test(Form(call.request).required("id"))
         return HTTPResponse(204, "")
+    }
+
+    func setTestAddress() throws(Problem) -> HTTPResponse {
+        let form = try Form(call.request)
+        let (id, address) = (try form.required("id"), (form.fields["test_to"] ?? "").withoutPadding)
+        // Some APIs take a list, but a test has one recipient.
+        guard address.utf8.count <= Limits.portraitTextBytes, !address.contains(/[,;\p{Cc}]|@.*@/) else {
+            throw Problem(code: .invalid, "expected one address or number", field: "test_to")
+        }
+        try settings.setTestAddress(of: id, to: address.isEmpty ? nil : address)
+        return done("test_address_changed", id)
     }
 
     func remove() throws(Problem) -> HTTPResponse {

@@ -18,6 +18,8 @@ package struct OneOffDraw {
         /// The numbers of customers who have reached the frequency cap, and of those among them who were drawn for the
         /// holdout. They count in `recipients` or `heldOut`, but do not become members.
         fileprivate var (capped, cappedHeldOut) = (0, 0)
+        /// The recipients who lack the contact that their destination needs. They become members all the same.
+        fileprivate var withoutAddress: Set<[UInt8]> = []
         /// The latest time at which a shard was read.
         package var time: Int64?
         fileprivate var sending: Sending?
@@ -32,7 +34,8 @@ package struct OneOffDraw {
             json.number("left_out", Int64(leftOut))
             guard let sending else { return }
             var (seen, reached, skipped) = (Set<Int64>(), [String: Int](), 0)
-            for (member, inbox) in zip(members, inboxes) where member.arm != Assignment.holdoutName {
+            for (member, inbox) in zip(members, inboxes)
+            where member.arm != Assignment.holdoutName && !withoutAddress.contains(member.customer) {
                 let own = [Inbox(account: member.customer).digest, inbox].compactMap(\.self)
                 if sending.cappedInboxes?.isDisjoint(with: own) == false {
                     skipped += 1
@@ -44,7 +47,9 @@ package struct OneOffDraw {
             json.number("capped", Int64(capped))
             json.number("capped_held_out", Int64(cappedHeldOut))
             json.number("capped_by_sender", sending.cappedInboxes == nil ? nil : Int64(skipped))
-            json.number("sharing_inbox", Int64(recipients - (capped - cappedHeldOut) - skipped - total))
+            json.number("without_address", Int64(withoutAddress.count))
+            let uncapped = recipients - (capped - cappedHeldOut) - skipped
+            json.number("sharing_inbox", Int64(uncapped - withoutAddress.count - total))
             json.number("reached", Int64(total))
             json.objects("arms", arms) { arm in
                 json.string("name", arm)
@@ -93,7 +98,8 @@ package struct OneOffDraw {
             members: parts.flatMap(\.members), inboxes: parts.flatMap(\.inboxes),
             leftOut: parts.reduce(0) { $0 + $1.leftOut }, capped: parts.reduce(0) { $0 + $1.capped },
             cappedHeldOut: parts.reduce(0) { $0 + $1.cappedHeldOut },
-            time: metadata.latestTime, sending: sending, arms: playbook.arms.map(\.name))
+            withoutAddress: Set(parts.flatMap(\.withoutAddress)), time: metadata.latestTime, sending: sending,
+            arms: playbook.arms.map(\.name))
     }
 
     private func draw(_ shard: ShardView) throws(Problem) -> Outcome {
@@ -127,6 +133,7 @@ package struct OneOffDraw {
             drawn.members.append(member)
             guard let sending else { return }
             let contact = contactFields[member.arm].flatMap { state.portrait(of: ordinal).text($0) }
+            if contactFields[member.arm] != nil && contact == nil { drawn.withoutAddress.insert(member.customer) }
             drawn.inboxes.append(contact.flatMap { Inbox(Array($0), sending.identity)?.digest })
         }
         return drawn

@@ -6,6 +6,8 @@ import Worker
 package struct CustomerQuery: Sendable, Hashable {
     package var source = Query.Source()
     var search: SearchText?
+    /// The customers whom the search finds by an id or an address that only the intake knows.
+    var foundByLink: Set<[UInt8]> = []
     /// Whether contacts (personal data such as names) are searched and included in rows. This flag is part of every
     /// cache key.
     var showsContacts = false
@@ -36,9 +38,12 @@ package struct CustomerQuery: Sendable, Hashable {
     }
 
     /// Parses all parameters, including `contactable` and those of `OrderFilter`.
-    package init(_ parameters: [String: String], showsContacts: Bool) throws(Problem) {
+    package init(_ parameters: [String: String], showsContacts: Bool, links: LinkedIDs? = nil) throws(Problem) {
         self.init(parameters)
         self.showsContacts = showsContacts
+        if showsContacts, let links, let matcher = search.map(SearchMatcher.init) {
+            foundByLink = links.customers { $0.withUnsafeBytes { matcher.matches($0, isID: true) } }
+        }
         if let value = parameters["contactable"] {
             guard value == "1" else { throw .invalidParameter("contactable", value, "expected 1") }
             isContactable = true

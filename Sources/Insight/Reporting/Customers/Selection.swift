@@ -8,6 +8,7 @@ package struct Selection {
     package let reader: CustomerReader
     private let consent: CustomerReader?
     private let search: (matcher: SearchMatcher, fields: PortraitFields)?
+    private let foundByLink: Set<[UInt8]>
     private let orders: OrderFilter?
     private let hasFilters: Bool
     private let hasCondition: Bool
@@ -19,7 +20,7 @@ package struct Selection {
         search = criteria.search.map {
             (SearchMatcher($0), PortraitFields(query.rules, showsContacts: criteria.showsContacts))
         }
-        orders = criteria.orders
+        (orders, foundByLink) = (criteria.orders, criteria.foundByLink)
         hasFilters = criteria.isContactable || criteria.search != nil || criteria.orders != nil
         hasCondition = criteria.source.condition != nil
     }
@@ -62,6 +63,7 @@ package struct Selection {
         guard let (matcher, fields) = search else { return true }
         return reader.withID(ordinal) { matcher.matches($0, isID: true) }
             || reader.formerIDs(of: ordinal).contains { id in id.withUnsafeBytes { matcher.matches($0, isID: true) } }
+            || !foundByLink.isEmpty && foundByLink.contains(reader.id(of: ordinal))
             || fields.hasContacts && fields.hasContact(matching: matcher, reader.portrait(of: ordinal))
     }
 }

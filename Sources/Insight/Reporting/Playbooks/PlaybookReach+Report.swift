@@ -33,6 +33,8 @@ extension PlaybookReach.Counts {
         json.number("customers", Int64(customers))
         json.number("held_out", Int64(heldOut))
         json.number("actions", Int64(actions))
+        if withoutAddress > 0 { json.number("without_address", Int64(withoutAddress)) }
+        if hasNoAddresses { json.bool("no_addresses", true) }
         json.object("skipped") { for (reason, count) in orderedSkips { json.number(reason, Int64(count)) } }
         json.ratio("conversion", conversion)
         json.measurement("window_days", PlaybookSource.days(playbook.window))
@@ -52,6 +54,7 @@ extension PlaybookReach.Counts {
             "  \(triggered.counted("trigger")): \(actions.counted("action")), \(heldOut) held out, \(triggered - entered) skipped"
                 + (reasons.isEmpty ? "" : " (\(reasons))"),
         ]
+        if withoutAddress > 0 { lines.append("  \(withoutAddress) of the actions would lack an address") }
         let window = playbook.window.quotientAndRemainder(dividingBy: CivilTime.millisecondsPerDay)
         let windowText = window.remainder == 0 ? window.quotient.counted("day") : "the 'measure.for' window"
         if let conversion {

@@ -27,14 +27,13 @@ package enum IntakeStateSearch {
 
     /// Returns the offset from which a later call can continue.
     @discardableResult
-    fileprivate static func forEachRecord(
+    package static func forEachRecord(
         in topic: String, from offset: Int64 = 0, _ reader: any LogReader, _ body: (IntakeStateRecord) -> Void
     ) throws(TransportFailure) -> Int64 {
         let partition = TopicPartition(topic: topic, partition: 0)
         let range = try reader.range(of: partition)
-        // An offset beyond the end belongs to a topic that a recount or a restore has replaced.
         try reader.read(
-            partition, from: offset > range.end ? range.first : max(offset, range.first), end: range.end, progress: {},
+            partition, from: max(offset, range.first), end: range.end, progress: {},
             body: { record in
                 if let key = record.key, let found = IntakeStateRecord(key: key, value: record.value) { body(found) }
             })
@@ -49,10 +48,16 @@ package struct WatchRecords: Sendable {
 
     package init() {}
 
-    /// Reads what the intake has stored since the last call.
-    package mutating func update(from topic: String, _ reader: any LogReader) throws(TransportFailure) {
+    package func isOfReplacedTopic(_ topic: String, _ reader: any LogReader) throws(TransportFailure) -> Bool {
+        try offset > reader.range(of: TopicPartition(topic: topic, partition: 0)).end
+    }
+
+    /// Reads what the intake has stored since the last call. `others` gets the records that are not the watch's.
+    package mutating func update(
+        from topic: String, _ reader: any LogReader, others: (IntakeStateRecord) -> Void = { _ in }
+    ) throws(TransportFailure) {
         offset = try IntakeStateSearch.forEachRecord(in: topic, from: offset, reader) {
-            if case .watch(let key, let value) = $0 { values[key] = value }
+            if case .watch(let key, let value) = $0 { values[key] = value } else { others($0) }
         }
     }
 }

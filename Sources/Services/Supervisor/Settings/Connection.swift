@@ -49,6 +49,11 @@ struct Connection {
         }
     }
 
+    /// The destination, if its tests are messages to a person.
+    var testedByAddress: DestinationSettings? {
+        if case .destination(let destination) = entry, destination.kind.reachesCustomers { destination } else { nil }
+    }
+
     /// Only a shop's address is no secret.
     private var address: String? {
         guard case .pull(let pull) = entry, case .woocommerce(let shop) = pull.source else { return nil }
@@ -119,6 +124,7 @@ struct Connection {
         json.string("name", names.name)
         json.string("address", address)
         json.bool("removable", isOwners)
+        if let testedByAddress { json.string("test_to", testedByAddress.testAddress?.value) }
         json.strings("fields", fields.map(\.name))
     }
 }

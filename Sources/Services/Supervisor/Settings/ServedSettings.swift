@@ -49,12 +49,28 @@ final class ServedSettings: ShopSettings {
 
     func backUp() throws(Problem) -> (path: String, isNew: Bool) {
         let settings = accepted().settings
-        let folder = BackupFolder(settings)
+        let (folder, watch) = (BackupFolder(settings), jobs.backupWatch(settings))
         guard folder.path != nil else { throw Problem(code: .turnedOff, "backup.folder is not set") }
-        let earlier = folder.newest
-        _ = jobs.runNow(.backup, settings)
-        if let newest = folder.newest { return (newest, newest != earlier) }
-        throw Problem(code: .failed, folder.failure.text ?? "the first backup is still being made")
+        let made = Mailbox<(earlier: String?, newest: String?)>()
+        var hasBegun = false
+        // A call on a hanging share never returns, so only a thread that can be abandoned touches the folder.
+        while true {
+            if let (earlier, newest) = made.take() {
+                if let newest { return (newest, newest != earlier) }
+                throw Problem(code: .failed, folder.failure.text ?? "the first backup is still being made")
+            }
+            if let silence = watch.status().problems.first(where: { $0.kind == .backupUnreachable }) {
+                throw Problem(code: .failed, silence.text)
+            }
+            if !exchange(&hasBegun, with: true) {
+                SystemThread.detached("download") { [jobs] in
+                    let earlier = folder.newest
+                    _ = jobs.runNow(.backup, settings, options: ["--download"])
+                    made.put((earlier, folder.newest))
+                }
+            }
+            usleep(200_000)
+        }
     }
 
     // MARK: Connections
@@ -79,6 +95,16 @@ final class ServedSettings: ShopSettings {
     func test(_ id: String) throws(Problem) {
         let configuration = accepted()
         try ConnectionTest.run(ownersConnection(id, in: configuration), configuration)
+    }
+
+    func setTestAddress(of id: String, to address: String?) throws(Problem) {
+        try change { configuration in
+            let connection = try connection(id, in: configuration)
+            guard connection.testedByAddress != nil else {
+                throw Problem(code: .invalid, "this connection sends nothing to customers", field: "id")
+            }
+            try set(connection.path + ["test_to"], to: address.map(YAMLText.quoted), in: configuration)
+        }
     }
 
     /// A shop's input stays, so its orders go on counting.
@@ -143,9 +169,11 @@ final class ServedSettings: ShopSettings {
     }
 
     private func set(_ path: YAMLEditor.Path, to value: String?) throws(Problem) {
-        try change { configuration in
-            try edit(configuration) { if let value { $0.set(path, to: value) } else { $0.remove(path) } }
-        }
+        try change { try set(path, to: value, in: $0) }
+    }
+
+    private func set(_ path: YAMLEditor.Path, to value: String?, in configuration: Configuration) throws {
+        try edit(configuration) { if let value { $0.set(path, to: value) } else { $0.remove(path) } }
     }
 
     func resume(acceptsSilence: Bool) throws(Problem) {
