@@ -58,7 +58,7 @@ extension SenderSimulation {
         try simulation.due(0, expiresIn: hour + minute)
         try simulation.run(for: hour + 5 * minute)
         #expect(try simulation.drought() != nil && simulation.undelivered() == [.expired: 1])
-        _ = try simulation.queue.discard([])
+        try simulation.queue.endDrought()
         #expect(try simulation.drought() == nil)
     }
 
@@ -103,6 +103,14 @@ extension SenderSimulation {
         try simulation.add(1..<2, customers: 1)
         try simulation.run(for: 2 * hour)
         #expect(try simulation.queue.counts().inDoubt == 1 && simulation.drought() == nil)
+    }
+
+    @Test func aFewBadMessagesThatAreRetriedLastRaiseNoAlarm() throws {
+        let simulation = try SenderSimulation()
+        simulation.respond = { answer($0 >= 197 ? 400 : 200) }
+        try simulation.add(0..<200, customers: 200)
+        try simulation.run(for: 2 * hour)
+        #expect(try simulation.queue.counts().refused == 3 && simulation.drought() == nil)
     }
 
     #if SLOW_TESTS

@@ -34,7 +34,7 @@ package struct BackupFolder: Sendable {
     package static let silence =
         "rfmd must read backup.folder, which does not respond: check its disk, or the server that shares it"
 
-    /// The only label of a good backup. Of those that have it, only the newest is kept.
+    /// Unlike other labels, this one marks a good backup. Only the newest download is kept.
     package static let downloadLabel = "download"
 
     static func isComplete(_ kind: Substring) -> Bool { kind.isEmpty || kind == "-\(downloadLabel)" }

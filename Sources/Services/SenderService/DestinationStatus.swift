@@ -47,20 +47,23 @@ package struct DestinationStatus: Sendable {
 
     /// A pause says better why nothing is accepted.
     package var droughtProblem: HealthProblem? {
-        let review = "'rfmd deliver list \(name)' shows the messages"
+        let review = "'rfmd deliver list \(name) --all' shows the messages"
         let discard = "to give them up, run 'rfmd deliver discard \(name) --all'"
         switch drought {
         case .noAddresses?:
             return HealthProblem(
                 .addressesMissing, about: name,
-                "the last \(Drought.addresslessLimit) messages for the destination '\(name)' were not sent, because their customers have no address",
-                remedy: "import the customers' addresses, and run 'rfmd deliver retry \(name) --all'; \(discard)")
+                "the last \(Drought.runLength) messages for the destination '\(name)' were not sent, because they had no address"
+                    + (kind == KindName.webhook.name ? ", or lacked a value for its body" : ""),
+                remedy: "\(review); import what they lack, and run 'rfmd deliver retry \(name) --all'; \(discard)")
         case .nothingAccepted(let since, let status)? where problem == nil:
             let answer = status.map { "its last answer was HTTP \($0)" } ?? "its last request got no answer"
+            // A discard leaves the waiting messages.
+            let ending = counts?.waiting ?? 0 > 0 ? "rfmd keeps trying" : discard
             return HealthProblem(
                 .nothingDelivered, about: name,
                 "the destination '\(name)' has accepted nothing since \(CivilTime.text(since)), and \(answer)",
-                remedy: "check the account and its quota at the receiver; \(review); \(discard)")
+                remedy: "check the account and its quota at the receiver; \(review); \(ending)")
         default: return nil
         }
     }

@@ -142,7 +142,9 @@ struct DeliverCommand {
         let written = configuration.settings.destinations.filter { $0.name.value == name }
         printError(configuration.text(of: written.flatMap(configuration.destinationAdvice)))
         if destination.kind.traits.messagesCustomers { return try testBody(of: destination, to: address) }
-        if address == nil, let identifier = destination.identifier, identifier != destination.kind.identifiers.first {
+        if address ?? destination.testAddress == nil, let identifier = destination.identifier,
+            identifier != destination.kind.identifiers.first
+        {
             printError("warning: this does not test the identifier '\(identifier)': add --to with one of your own\n")
         }
         let now = TrustedClock.systemClocks().real

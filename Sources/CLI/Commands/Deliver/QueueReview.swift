@@ -147,7 +147,8 @@ struct QueueReview {
             try queue.explainingFailure { () throws(DatabaseFailure) in
                 if subcommand == "discard" {
                     count = try queue.discard(selected)
-                    return
+                    // The lost messages may have expired already.
+                    return try queue.endDrought()
                 }
                 count = try queue.retry(selected, now: now)
                 try queue.resume(now: now)

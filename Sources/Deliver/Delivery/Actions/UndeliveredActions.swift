@@ -19,7 +19,7 @@ package struct UndeliveredActions: Sendable, Equatable {
 }
 
 extension DeliveryQueue {
-    /// Earlier releases ignore this table, so it needs no new format. An action stays in `undelivered_now` for as long
+    /// Earlier releases ignore these tables, so they need no new format. An action stays in `undelivered_now` for as long
     /// as it can be retried.
     static let undeliveredSchema = """
         CREATE TABLE IF NOT EXISTS undelivered (playbook, cause, count, PRIMARY KEY (playbook, cause)) WITHOUT ROWID;

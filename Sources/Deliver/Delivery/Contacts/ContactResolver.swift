@@ -10,8 +10,6 @@ struct ContactResolver {
         var ready: [DeliveryQueue.Claimed] = []
         /// The outcomes of the messages that cannot be sent now.
         var outcomes: [(claim: Claim, outcome: DeliveryOutcome)] = []
-        /// For each message that needs an address and is not postponed, whether its customer has one.
-        var hasAddress: [Bool] = []
     }
 
     private enum Decision {
@@ -70,14 +68,10 @@ struct ContactResolver {
 
         for (item, event) in wanted {
             switch decide(item, event, answer, now: now) {
-            case .send(let message):
-                result.ready.append((item.claim, message))
-                result.hasAddress.append(true)
+            case .send(let message): result.ready.append((item.claim, message))
             case .settle(let outcome):
                 result.outcomes.append((item.claim, outcome))
-                guard case .refused(let reason, let cause) = outcome else { continue }
-                report(.setAside(reason: reason))
-                if cause == .noAddress { result.hasAddress.append(false) }
+                if case .refused(let reason, _) = outcome { report(.setAside(reason: reason)) }
             }
         }
         return result

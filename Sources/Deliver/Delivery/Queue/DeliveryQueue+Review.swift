@@ -61,11 +61,9 @@ extension DeliveryQueue {
         }
     }
 
-    /// Deletes the refused and in-doubt messages among `numbers`, and returns how many were deleted. The operator
-    /// has then dealt with a `Drought`, even if its messages have expired already.
+    /// Deletes the refused and in-doubt messages among `numbers`, and returns how many were deleted.
     package func discard(_ numbers: [Int64]) throws(DatabaseFailure) -> Int {
-        try endDrought()
-        return try removeSetAside(numbers) { _, counts, _ in counts.discarded += 1 }
+        try removeSetAside(numbers) { _, counts, _ in counts.discarded += 1 }
     }
 
     /// Ends the destination's pause and makes all waiting messages due. A delay requested by the receiver still

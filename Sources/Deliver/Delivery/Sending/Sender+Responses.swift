@@ -10,7 +10,10 @@ extension Sender {
             defer { reportPause(ifOtherThan: before) }
             if tag == rejections.sampleTag {
                 let verdict = destination.verdict(on: outcome, count: 1, now: now())
-                if case .done = verdict { try didAccept([], tag: tag) }
+                if case .done = verdict {
+                    try didAccept([], tag: tag)
+                    arrivals.noteAcceptedSample(now: now())
+                }
                 if case .slowDown = verdict { pace.record(verdict, customerHashes: [], wasProbe: false, now: now()) }
                 rejections.endSample()
             }

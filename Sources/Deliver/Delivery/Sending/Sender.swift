@@ -347,14 +347,7 @@ final class Sender {
             let limit = isProbe ? 1 : max(batchLimit, Sender.bufferSize) - buffer.count
             var more = try queue.ready(now: now(), limit: limit, except: held, prefersUntried: isProbe)
             more = try withoutErased(try queue.addingSentContacts(to: withoutHeld(more)))
-            if let resolution = resolver?.resolve(more, now: now()) {
-                if buffer.isEmpty { lookedUpAt = now() }
-                try arrivals.noteLookups(resolution.hasAddress)
-                more = ready(after: resolution)
-            }
-            if let body = destination.body {
-                more = ready(after: CustomWebhook.screen(more, for: body, report: report))
-            }
+            if resolver != nil || destination.body != nil { more = try completed(more) }
             for item in more { held[item.claim.number] = item.claim.customerHash }
             buffer = (buffer + more)[...]
         }
@@ -383,6 +376,19 @@ final class Sender {
         if first.isCustomerErased { contacts.append(Secret(String(decoding: first.customer, as: UTF8.self))) }
         let withdrawable = destination.kind == .webhook ? sent.filter(\.claim.isAction).map(\.message) : []
         return (request, sent.map(\.claim), isRepeatable, contacts, withdrawable)
+    }
+
+    /// Adds the contacts, and sets aside the messages that lack one, or a value that the body needs.
+    private func completed(_ messages: [DeliveryQueue.Claimed]) throws(DatabaseFailure) -> [DeliveryQueue.Claimed] {
+        let known = outcomes.count
+        var rest = messages
+        if let resolution = resolver?.resolve(rest, now: now()) {
+            if buffer.isEmpty { lookedUpAt = now() }
+            rest = ready(after: resolution)
+        }
+        if let body = destination.body { rest = ready(after: CustomWebhook.screen(rest, for: body, report: report)) }
+        try arrivals.noteScreening(of: messages.map(\.claim), ready: rest.map(\.claim), outcomes: outcomes[known...])
+        return rest
     }
 
     /// Skips or postpones the actions whose inbox has had enough. The result is empty only if the buffer is.
