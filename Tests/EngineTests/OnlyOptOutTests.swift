@@ -32,6 +32,15 @@ import Testing
         }
     }
 
+    @Test func neitherAnEditNorItsUndoAnnouncesThem() throws {
+        let (right, engine) = (try Merging.rules(), try Merging.engine([optOut]))
+        let edited = try Merging.rules(lowest: "rare", lastEdit: LastEdit(revision: 1, rulesWithout: right))
+        for rules in [edited, right] {
+            engine.install(rules, limits: StateLimits())
+            #expect(try engine.summaries() == [])
+        }
+    }
+
     @Test func aMergeAnnouncesThem() throws {
         let engine = try Merging.engine([optOut])
         engine.absorb(try Merging.engine([Merging.event(.purchase, "a", "o1", 100)]))

@@ -97,6 +97,10 @@ extension Engine {
         if state.undoesImports { withdrawImportedActions(ordinal, key, state) }
         let row = table.row(ordinal)
         let savedBlock = store.open(row)
+        // An earlier release has announced this person, so subscribers must hear the rest.
+        if hasOnlyOptOut(ordinal, row) && state[key].contains(where: { $0.kind == .rungChanged }) {
+            portraits.replace(at: 0, with: PortraitItem(.onlyProfiles), of: ordinal)
+        }
         if state.recounts(key) {
             reinstateAnnounced(ordinal, state)
             reinstateWaits(ordinal)
@@ -183,6 +187,7 @@ private struct Reconciliation {
         let move = known.index(of: .rungChanged, source.name).map { known[$0] }
         let notice = known.index(of: .downgradePending, source.name).map { known[$0] }
         guard let last = notice ?? move else { return }
+        if engine.hasOnlyOptOut(base.ordinal, row) && (isUndo || move?.value.isEmpty != false) { return }
         let rung = Int(row.pointee.rung(ladder))
         let current = rung < source.rungs.count ? source.rungs[rung].name : ""
         let from = move?.value ?? current
