@@ -83,27 +83,24 @@ struct OptOutList {
 
     private static func isAboutMail(_ header: String) -> Bool { ConsentHeader(header).coversEmail }
 
-    /// Whether the header is that of a suppression list, which has only the address, a time and perhaps a reason.
-    /// SendGrid, Mailgun, Postmark, Amazon SES and SparkPost write such lists.
+    /// Whether the header is that of a mail system's suppression list, whose rows need not say that they are opt-outs.
     private static func isOfMailSystem(_ header: [String]) -> Bool {
         let names = Set(header.map(ConsentHeader.compact))
-        // Without a reason, a status may as well say that somebody has subscribed.
-        let known = suppressionColumns.union(names.contains("reason") ? ["status"] : [])
-        return names.isSubset(of: known)
+        return suppressionHeaders.contains(names) || names.count <= 4 && names.contains("suppressionreason")
     }
 
-    private static let suppressionColumns = Set(
-        ConsentHeader.list(
-            """
-            email, email address, address, recipient, created, created at, updated, last update time, timestamp, reason, \
-            suppression reason, origin, code, error, ip, tag, tags, type, source, description, subaccount id
-            """))
+    /// Those of SendGrid, Mailgun and SparkPost.
+    private static let suppressionHeaders = [
+        "email, created", "email, created, ip", "email, created, reason", "email, created, reason, status",
+        "address, created at", "address, created at, tags", "address, created at, code, error",
+        "recipient, type, source, description, created, updated",
+    ].map { Set(ConsentHeader.list($0)) }
 
     private static let optOutWords = Set(
         ConsentHeader.list(
             """
-            unsubscribed, unsubscribe, opted out, 已退订, suppressed, user suppressed, manual suppression, blocklisted, blacklisted, bounce, \
-            bounced, hard bounce, cleaned, complaint, spam complaint, spam report
+            unsubscribed, unsubscribe, opted out, 已退订, suppressed, user suppressed, manual suppression, blocklisted, \
+            blacklisted, bounce, bounced, hard bounce, cleaned, complaint, spam complaint, spam report
             """))
 
     /// `optOuts` are the columns that ask whether the person has opted out, or when or why.
@@ -142,10 +139,9 @@ struct OptOutList {
     /// a row that is silent beside others belongs to a customer who has not.
     var isEvident: Bool {
         let words = name.lowercased()
-        let isNamed =
-            words.contains(
-                /unsubscribe[ds]|opt.?out|退订|suppress|b(lo|la)cklist|bounces|complaints|spam.?reports|^cleaned/)
-            && !words.contains(/(^|[^a-z])(without|no|non|not|except|minus|excl[a-z]*)[^a-z]|未|不/)
+        let subject = /unsubscribe[ds]|opt.?out|退订|suppress|b(lo|la)cklist|bounces|spam.?reports|^cleaned_members/
+        let exclusion = /(^|[^a-z])(without|no|non|not|except|minus|after|removed|excl[a-z]*)[^a-z]|unsuppress|未|不/
+        let isNamed = words.contains(subject) && !words.contains(exclusion)
         return rowsWithoutAddress.count + headingCount <= addresses.count
             && (statements.isSubset(of: [.onlyAddress, .optedOut]) || isNamed && statements == [.nothing])
     }
