@@ -27,6 +27,7 @@ class State:
     # The consents that are explicit, not implied.
     explicit: set | None = None
     buyer: Customer | None = None
+    has_only_opt_out: bool = False
 
 
 def copy_of_orders(facts: Facts) -> Customer:
@@ -92,8 +93,11 @@ class ProfileRecorder:
                   "tags": [name for name in self.config.tags if name in portrait.tags]}
         consents, explicit = (portrait.consents(), set(portrait.explicit_statements())) if portrait else ({}, set())
         old = states[-1] if states else State(facts.t)
+        # Somebody of whom only an opt-out was known is placed anew, which is a change even if the rung is the same.
+        if old.has_only_opt_out and not customer.has_only_opt_out:
+            self.touched.add(customer.id)
         if customer.id in self.touched or (fields, consents, explicit) != (old.fields, old.consents, old.explicit):
-            states.append(State(facts.t, fields, consents, explicit, copy_of_orders(facts)))
+            states.append(State(facts.t, fields, consents, explicit, copy_of_orders(facts), customer.has_only_opt_out))
         self.touched.discard(customer.id)
 
     def _remove(self, name: str) -> None:
