@@ -21,7 +21,7 @@ package final class LinkedIDs: Sendable {
             return current
         }
 
-        func forEach(_ body: (_ owner: ArraySlice<UInt8>, _ linked: ArraySlice<ArraySlice<UInt8>>) -> Void) {
+        func forEachLink(_ body: (_ owner: ArraySlice<UInt8>, _ linked: ArraySlice<ArraySlice<UInt8>>) -> Void) {
             for record in [aliases.values, addresses.values].joined() {
                 let ids = record.split(separator: separator)
                 body(ids[0], ids.dropFirst())
@@ -51,7 +51,7 @@ package final class LinkedIDs: Sendable {
     package func all(of customer: [UInt8]) -> [[UInt8]] {
         records.withLock { records in
             var found: Set<[UInt8]> = []
-            records.forEach { owner, linked in
+            records.forEachLink { owner, linked in
                 if records.survivor(of: Array(owner)) == customer { found.formUnion(linked.map(Array.init)) }
             }
             return found.sorted { $0.lexicographicallyPrecedes($1) }
@@ -62,7 +62,7 @@ package final class LinkedIDs: Sendable {
     package func customers(where matches: (ArraySlice<UInt8>) -> Bool) -> Set<[UInt8]> {
         records.withLock { records in
             var found: Set<[UInt8]> = []
-            records.forEach { owner, linked in
+            records.forEachLink { owner, linked in
                 if linked.contains(where: matches) { found.insert(records.survivor(of: Array(owner))) }
             }
             return found
