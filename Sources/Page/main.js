@@ -144,7 +144,7 @@ async function draw({ quiet = false, back = null, loaded = null } = {}) {
     isNew = !shown || place(shown.address) !== place(a) || shown.address.q.page !== a.q.page;
   clearTimeout(timer);
   const slow = setTimeout(() => {
-    if (quiet) return;
+    if (quiet || mine !== turn) return;
     if (isSame) main().classList.add('busy');
     else {
       shown = { address: a, view, node: loading };

@@ -1,5 +1,7 @@
 """Holds every view to one filter bar and one main action, and checks the menus that hide the rest."""
 
+import re
+
 from customers import NOW
 from playwright.sync_api import Request
 from see_risks import Answer, alter, expect_text
@@ -155,3 +157,21 @@ def own_calm_refresh_waits_for_a_click(place: Place) -> None:
         page.wait_for_selector("main h1:not([data-old])")
         expect(page.locator("main .menu[open]").count() == 1, "the click was lost")
         visit.quiet()
+
+
+def own_calm_abandoned_request_leaves_the_view_alone(place: Place) -> None:
+    """A slow answer dims the view or replaces it with a placeholder, but not after a later request has been answered."""
+    for slow in "customers?silent=41", "revenue":
+        with Visit(place) as visit:
+            page = visit.page
+            page.clock.install(time=NOW / 1000)
+            visit.open("customers", "main tbody")
+            page.clock.pause_at(NOW / 1000 + 3600)
+            figures = re.compile("/v1/(customers|revenue)")
+            page.route(figures, lambda _: None, times=1)
+            with page.expect_request(figures):
+                page.evaluate("address => { location.hash = `#/${address}`; }", slow)
+            page.evaluate("location.hash = '#/customers?silent=40'")
+            page.wait_for_selector("main[data-address$='silent=40']")
+            page.clock.run_for(1000)
+            expect(page.locator("main:not(.busy) tbody").count() == 1, f"the request for {slow} has hidden the list")
