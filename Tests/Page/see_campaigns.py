@@ -368,6 +368,7 @@ def own_campaigns_sent_to_a_segment(place: Place) -> None:
         expect_text(visit, ".campaign", "Reached nobody", "40 messages were not sent", "no address")
         sound(visit, "campaigns-undelivered")
         page.unroute("**/v1/operations")
+        advance("unconfirmed", 40, 31, postponed_until=hours(-2))
         sent = {"kind": "playbook", "name": "sale", "after": {"trigger": trigger, "to": "crm", "holdout": 0.2}}
         ended = {"kind": "playbook", "name": "sale", "before": sent["after"]}
         edits.update(objects=[], history=[{"time": hours(0), "changes": [change]} for change in (ended, sent)])
