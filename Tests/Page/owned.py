@@ -127,7 +127,7 @@ def upload_opt_outs(shop: Shop, ada: Owner) -> None:
     ada.go("upload")
     ada.main.locator("input[type=file]").set_input_files(path)
     expect(ada.main).to_contain_text(buyer(4))
-    expect(ada.main).to_contain_text(re.compile(r"stops 2 of|位客户中的 2 位"))
+    expect(ada.main).to_contain_text(ada.words("optouts.matching", n=2, all=150))
     ada.inspect("opt-outs")
     ada.main.get_by_role("checkbox").check()
     ada.button("optouts.confirm", n=2).click()
