@@ -160,7 +160,7 @@ def own_calm_refresh_waits_for_a_click(place: Place) -> None:
 
 
 def own_calm_abandoned_request_leaves_the_view_alone(place: Place) -> None:
-    """A slow answer dims the view or replaces it with a placeholder, but not after a later request has been answered."""
+    """A slow answer dims the view or shows a placeholder, but not after a later request has been answered."""
     for slow in "customers?silent=41", "revenue":
         with Visit(place) as visit:
             page = visit.page
