@@ -77,6 +77,15 @@ import Testing
         }
     }
 
+    @Test func noFolderHasMoreThanThirtySwiftFiles() throws {
+        let paths = try Repository.files("Sources", suffixes: [".swift"])
+        let folders = Dictionary(grouping: paths) { $0.split(separator: "/").dropLast().joined(separator: "/") }
+        #expect(folders.count > 60)
+        for (folder, files) in folders {
+            #expect(files.count <= 30, "\(folder) has \(files.count) Swift files: group them in subfolders")
+        }
+    }
+
     @Test func noUnfinishedCodeRemains() throws {
         let banned = ["TO" + "DO", "FIX" + "ME", "try" + "! ", "fatalError(" + "\"unimplemented"]
         for path in try Repository.files("Sources", suffixes: [".swift"])
