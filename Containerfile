@@ -30,7 +30,7 @@ RUN make build
 COPY debian debian
 COPY systemd systemd
 COPY docs docs
-COPY Manual Manual
+COPY scripts scripts
 COPY mkdocs.yml ./
 RUN make deb BINARY=.build/release/rfmd
 

@@ -88,13 +88,13 @@ render-manual = set -o pipefail; /usr/bin/python3 -B -m mkdocs build --site-dir 
 RENDERED := .build/manual/.rendered
 manual:
 	@$(call packages,$(MANUAL_PACKAGES))
-	@if [ ! -e $(RENDERED) ] || [ -n "$$(find docs Manual mkdocs.yml -newer $(RENDERED))" ]; then \
+	@if [ ! -e $(RENDERED) ] || [ -n "$$(find docs scripts/docgen mkdocs.yml -newer $(RENDERED))" ]; then \
 	    echo "rendering .build/manual/index.html"; $(call render-manual,.build/manual) && touch $(RENDERED); fi
 
 # Regenerates the generated pages of docs/reference. If BINARY is given, it runs that file instead of building.
 reference: $(if $(filter file,$(origin BINARY)),dev)
 	@$(call packages,python3)
-	python3 -B Manual/reference.py $(if $(filter file,$(origin BINARY)),$(DEVELOPMENT)/rfmd,$(BINARY))
+	python3 -B scripts/docgen/reference.py $(if $(filter file,$(origin BINARY)),$(DEVELOPMENT)/rfmd,$(BINARY))
 
 # Records a new PROFILE. Run it after you change or rename code on the hot path. It needs KAFKA_HOME.
 # The instrumented build has no LTO, because the linker would instrument the code a second time.

@@ -6,9 +6,9 @@ strict: true
 use_directory_urls: false
 theme:
   name: null
-  custom_dir: Manual/theme
+  custom_dir: scripts/docgen/theme
 plugins: []
-hooks: [Manual/hooks.py]
+hooks: [scripts/docgen/hooks.py]
 
 markdown_extensions:
   - sane_lists

@@ -16,7 +16,7 @@ fi
 work=.build/deb
 rm -rf "$work"
 mkdir -p "$work/rfmd"
-cp -a Config Makefile Manual debian docs mkdocs.yml systemd "$work/rfmd"
+cp -a Config Makefile debian docs mkdocs.yml scripts systemd "$work/rfmd"
 # Docker on Windows makes every file executable, and debhelper would then run these lists instead of reading them.
 chmod a-x "$work"/rfmd/debian/rfmd.{docs,examples,links}
 if [ -e .git ]; then

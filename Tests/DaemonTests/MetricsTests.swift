@@ -305,7 +305,7 @@ import Testing
         #expect(exposed.count > 80)
         let page = try Repository.text("docs/reference/metrics.md")
         let missing: [String] = exposed.sorted().filter { !page.containsBytes(of: $0) }
-        #expect(missing.isEmpty, "correct Manual/subjects/metrics.toml, and run `make reference`")
+        #expect(missing.isEmpty, "correct scripts/docgen/subjects/metrics.toml, and run `make reference`")
     }
 
     @Test func manualDocumentsEveryAlert() throws {

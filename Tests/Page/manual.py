@@ -58,7 +58,7 @@ def check(place: Place) -> None:
 
 
 def main() -> None:
-    subprocess.run([sys.executable, "-B", ROOT / "Manual/check_links.py"], check=True)
+    subprocess.run([sys.executable, "-B", ROOT / "scripts/docgen/check_links.py"], check=True)
     pictures = pathlib.Path(sys.argv[2]) if sys.argv[2:] else None
     with explore(sys.argv[1], ROOT / "docs/examples/events.ndjson", pictures=pictures) as place:
         check(place)

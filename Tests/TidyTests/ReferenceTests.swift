@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct ReferenceTests {
     @Test func noGeneratedPageIsStale() throws {
-        let generator = Repository.root.appending(path: "Manual/reference.py").path
+        let generator = Repository.root.appending(path: "scripts/docgen/reference.py").path
         let run = try Command.run("python3", ["-B", generator, "--check", try Repository.binary()])
         #expect(run.status == 0, "run `make reference`: \(run.errorText)")
     }

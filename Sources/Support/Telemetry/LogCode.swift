@@ -1,4 +1,4 @@
-// The stable codes of all log messages. Describe a new one in Manual/subjects/log_codes.toml.
+// The stable codes of all log messages. Describe a new one in scripts/docgen/subjects/log_codes.toml.
 
 /// Identifies a log message independently of its wording. Alerts match on the raw values, so never change or reuse one.
 package enum LogCode: String, Sendable, CaseIterable {

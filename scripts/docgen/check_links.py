@@ -8,7 +8,7 @@ import re
 import sys
 import urllib.parse
 
-SITE = pathlib.Path(__file__).resolve().parents[1] / ".build/manual"
+SITE = pathlib.Path(__file__).resolve().parents[2] / ".build/manual"
 # A fence, a table's rule or a list item within running text lacks a blank line before it, or four spaces.
 UNRENDERED = re.compile(r"```|\| ?:?---|\n *(?:-|1\.) ")
 

@@ -5,7 +5,7 @@ import tomllib
 
 from .common import Regions, SourceError, item, read, require_same, swift
 
-DATA = "Manual/subjects/metrics.toml"
+DATA = "scripts/docgen/subjects/metrics.toml"
 NAME = r'"((?:rfmd|process)_\w+)"'
 HELP = r',\s*(?:\.(?:counter|gauge),\s*)?"([A-Z0-9][^"]*)"'
 

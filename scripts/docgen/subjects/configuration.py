@@ -68,7 +68,7 @@ def entries(path: list[str], node: Node, required: bool = False) -> list[str]:
 
 def regions() -> Regions:
     keys = SCHEMA["properties"]
-    require_same(keys, " ".join(SECTIONS.values()).split(), "SECTIONS in Manual/subjects/configuration.py")
+    require_same(keys, " ".join(SECTIONS.values()).split(), "SECTIONS in scripts/docgen/subjects/configuration.py")
     return {
         region: [line for key in names.split() for line in entries([key], keys[key])]
         for region, names in SECTIONS.items()

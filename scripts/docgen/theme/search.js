@@ -16,7 +16,7 @@ function element(tag, properties, ...children) {
   return node;
 }
 
-// The index is large, so only the first search loads it. Manual/hooks.py writes it.
+// The index is large, so only the first search loads it. scripts/docgen/hooks.py writes it.
 let loading = null;
 function loadIndex() {
   if (!loading)

@@ -5,7 +5,7 @@ import tomllib
 
 from .common import Node, Regions, SourceError, item, read, require_same, swift
 
-DATA = "Manual/subjects/log_codes.toml"
+DATA = "scripts/docgen/subjects/log_codes.toml"
 CASE = re.compile(r'^\s+case (\w+)(?: = "(\w+)")?', re.M)
 LEVEL = "(error|warning|notice|info|debug)"
 
