@@ -32,6 +32,7 @@ COPY systemd systemd
 COPY docs docs
 COPY scripts scripts
 COPY mkdocs.yml ./
+COPY CHANGELOG.md ./
 RUN make deb BINARY=.build/release/rfmd
 
 FROM ${DEBIAN_IMAGE}

@@ -1,15 +1,17 @@
 #!/bin/bash
 # Packs what $BINARY names as ./rfmd_VERSION_ARCHITECTURE.deb: `make deb` calls it. It works in a copy, so that nothing is left in the checkout.
 #
-# The version is that of the newest entry of debian/changelog, which is the program's own, and then the time and the name of the commit: whoever builds
+# The version is that of the newest entry of CHANGELOG.md, which is the program's own, and then the time and the name of the commit: whoever builds
 # again after a pull gets a package that apt takes for newer, and a report tells which sources it is about. A tag alone would not do: a clone may have none.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-release="$(dpkg-parsechangelog -S Version)"
+changelog="$(debian/make-changelog.py)"
+newest() { dpkg-parsechangelog --file - --show-field "$1" <<< "$changelog"; }
+release="$(newest Version)"
 version="$("$BINARY" version)"
 if [[ "$version" != "rfmd $release,"* ]]; then
-    echo "debian/changelog begins with version $release, but $BINARY is $version" >&2
+    echo "CHANGELOG.md begins with version $release, but $BINARY is $version" >&2
     exit 1
 fi
 
@@ -19,17 +21,17 @@ mkdir -p "$work/rfmd"
 cp -a Config Makefile debian docs mkdocs.yml scripts systemd "$work/rfmd"
 # Docker on Windows makes every file executable, and debhelper would then run these lists instead of reading them.
 chmod a-x "$work"/rfmd/debian/rfmd.{docs,examples,links}
-if [ -e .git ]; then
-    built="$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d.%H%M%S)"
-    commit="$(git describe --always --exclude='*' --dirty=.changed)"
-    {
-        echo "rfmd ($release+$built.$commit) $(dpkg-parsechangelog -S Distribution); urgency=medium"
+{
+    if [ -e .git ]; then
+        built="$(TZ=UTC git log -1 --format=%cd --date=format-local:%Y%m%d.%H%M%S)"
+        commit="$(git describe --always --exclude='*' --dirty=.changed)"
+        echo "rfmd ($release+$built.$commit) $(newest Distribution); urgency=medium"
         printf '\n  * Built from commit %s.\n\n' "$commit"
-        echo " -- $(dpkg-parsechangelog -S Maintainer)  $(git log -1 --format=%cD)"
+        echo " -- $(newest Maintainer)  $(git log -1 --format=%cD)"
         echo
-        cat debian/changelog
-    } > "$work/rfmd/debian/changelog"
-fi
+    fi
+    echo "$changelog"
+} > "$work/rfmd/debian/changelog"
 
 # What `make deb` was given is for this folder, not for the copy.
 unset MAKEFLAGS

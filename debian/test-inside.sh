@@ -39,7 +39,7 @@ now="manual, completions and documentation are found, and the example configurat
 man -w rfmd
 ls /usr/share/bash-completion/completions/rfmd /usr/share/zsh/vendor-completions/_rfmd /usr/share/fish/vendor_completions.d/rfmd.fish /usr/share/doc/rfmd/copyright \
     /usr/share/doc/rfmd/README.md /usr/share/doc/rfmd/operate/monitor.md /usr/share/doc/rfmd/concepts/glossary.md \
-    /usr/share/doc/rfmd/images/overview.png /usr/share/doc/rfmd/examples/orders.py \
+    /usr/share/doc/rfmd/changelog.gz /usr/share/doc/rfmd/images/overview.png /usr/share/doc/rfmd/examples/orders.py \
     /usr/share/rfmd/rfmd.rules.yml /usr/share/rfmd/rfmd.json /usr/share/rfmd/rfmd.schema.json \
     /usr/share/rfmd/manual/index.html /usr/share/rfmd/manual/zh/index.html /usr/share/rfmd/manual/search-index.js
 # Alert rules of earlier releases link to this path.

@@ -3,15 +3,21 @@ import TestSupport
 import Testing
 
 @Suite struct PackageTests {
+    /// Returns the versions in the package's changelog, which is made from CHANGELOG.md, newest first.
+    private func releases() throws -> [Substring] {
+        let changelog = try Command.run(Repository.root.appending(path: "debian/make-changelog.py").path, [])
+        #expect(changelog.status == 0, "\(changelog.errorText)")
+        return changelog.outputText.matches(of: #/(?m)^rfmd \(([^)]+)\) /#).map(\.1)
+    }
+
     /// debian/build.sh refuses to build a package if the changelog version differs from the program version.
     @Test func changelogStartsWithTheProgramVersion() throws {
-        let first = try Repository.text("debian/changelog").prefix { $0 != "\n" }
-        let version = try #require(first.firstMatch(of: #/^rfmd \(([^)]+)\) /#)?.1)
+        let version = try #require(try releases().first)
         #expect(try Command.run(try Repository.binary(), ["version"]).outputText.hasPrefix("rfmd \(version), "))
     }
 
     @Test func eachReleaseHasItsOwnNumberAndUpgradeNotes() throws {
-        let versions = try Repository.text("debian/changelog").matches(of: #/(?m)^rfmd \(([^)]+)\) /#).map(\.1)
+        let versions = try releases()
         let numbers = versions.map { $0.split(separator: ".").compactMap { Int($0) } }
         #expect(numbers.count > 2 && zip(numbers, numbers.dropFirst()).allSatisfy { $1.lexicographicallyPrecedes($0) })
         let guide = try ["upgrade", "upgrade-older"].map { try Repository.text("docs/operate/\($0).md") }.joined()
