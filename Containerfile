@@ -16,6 +16,8 @@ ENV PATH=/opt/swift/usr/bin:/usr/sbin:/usr/bin
 WORKDIR /src
 RUN apt-get update -q && apt-get install -y -q --no-install-recommends make
 COPY Makefile ./
+COPY scripts/make scripts/make
+COPY scripts/install-packages.sh scripts/
 RUN make packages
 
 FROM tools AS package

@@ -169,6 +169,7 @@ import Testing
         let files =
             try Repository.files("docs", suffixes: [".md"]) + Repository.files("Sources", suffixes: [".swift"])
             + Repository.files("Config", suffixes: [".yaml"]) + ["README.md", "Makefile", "Package.swift"]
+            + Repository.files("scripts", suffixes: [".mk", ".sh"])
         let existing = Set(
             try Repository.files("docs", suffixes: [".md", ".json", ".ndjson", ".yaml", ".yml", ".png", ".py"]))
         var count = 0
