@@ -1,81 +1,8 @@
 // swift-tools-version: 6.2
-// rfmd's targets and the dependencies between them (docs/development/architecture.md describes them).
+// rfmd keeps each customer's recency, frequency and monetary state from Kafka or an embedded log, and publishes tier
+// changes and churn warnings exactly once. This file lists its targets by layer (docs/development/architecture.md
+// describes them), and ends with the compiler's flags.
 import PackageDescription
-
-/// The Makefile sets this for the optimised build (docs/development/testing.md).
-let isOptimised = Context.environment["RFMD_OPTIMISED"] == "1"
-
-/// The test targets to compile, or `all`. They include their slow tests, which are wrapped in `#if SLOW_TESTS`.
-/// Without this variable, only the quick tests are compiled.
-let chosenTests = Context.environment["RFMD_TESTS"]?.split(separator: " ").map(String.init)
-
-let strict: [SwiftSetting] = [
-    .swiftLanguageMode(.v6),
-    .treatAllWarnings(as: .error),
-    .enableUpcomingFeature("ExistentialAny"),
-    .enableUpcomingFeature("MemberImportVisibility"),
-    // The hot path spans several targets, so release builds optimise across modules
-    // (docs/development/decisions/0003-inlining-across-targets.md).
-    .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release)),
-    // One compiler process per target does less work in all than one per batch of files.
-    .unsafeFlags(
-        ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug)),
-    .unsafeFlags(["-no-emit-module-separately-wmo"], .when(configuration: .debug)),
-    // The compiler spends a fifth of its time on checks of its own work, which the release build keeps.
-    .unsafeFlags(
-        [
-            "-sil-verify-none", "-disable-sil-ownership-verifier", "-disable-llvm-verify", "-disable-ast-verifier",
-            "-disable-round-trip-debug-types", "-disable-experimental-parser-round-trip",
-        ].flatMap { ["-Xfrontend", $0] }, .when(configuration: .debug)),
-    // Line numbers are enough for backtraces and profiles. Remove this to see variables in a debugger.
-    .unsafeFlags(["-Xfrontend", "-gline-tables-only"]),
-]
-
-/// The optimised build optimises the modules that every event passes through, and keeps all debug checks. The development
-/// build optimises nothing, because a module then takes three to six times as long to compile.
-let optimised: [SwiftSetting] =
-    isOptimised ? [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))] : []
-
-/// Even the release build does not optimise the modules that only read the command line and the configuration.
-let cold: [SwiftSetting] = [.unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release))]
-
-let strictC = ["-O2", "-Wall", "-Wextra", "-Werror"]
-
-/// A target's path under Sources is `Layer/Name`, and the target is named after the last component.
-func name(of path: String) -> String { String(path.split(separator: "/")[1]) }
-
-func library(
-    _ path: String, _ dependencies: [Target.Dependency], _ more: [SwiftSetting] = [], assets: [String] = []
-) -> Target {
-    .target(
-        name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", exclude: assets,
-        swiftSettings: strict + more)
-}
-
-func executable(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
-    .executableTarget(name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", swiftSettings: strict)
-}
-
-func debianLibrary(_ name: String, pkgConfig: String, package: String) -> Target {
-    .systemLibrary(name: name, path: "Sources/C/\(name)", pkgConfig: pkgConfig, providers: [.apt([package])])
-}
-
-func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(
-        name: name, dependencies: dependencies, exclude: fixtures[name] ?? [],
-        swiftSettings: strict + (chosenTests == nil ? [] : [.define("SLOW_TESTS")]))
-}
-
-// Folders of test data, read by path and not compiled.
-let fixtures: [String: [String]] = [
-    "BrokerTests": ["Preload", "Support/log-faults.c", "Support/openapi.py"], "DaemonTests": ["Preload"],
-    "EngineTests": ["Scripts"],
-    "IntakeTests": ["OwnTopics", "Protobuf", "Topics"], "KafkaTransportTests": ["Plugin"],
-    "DeliveryTests": ["pool_server.py"], "DemoTests": ["Preload"],
-    "ImportTests": ["Histories", "Workbooks"],
-    "RegistryTests": ["registry.py"], "SchemaTests": ["validate.py"],
-    "SettingsTests": ["Fixtures"], "SnapshotStoreTests": ["Left"],
-]
 
 let package = Package(
     name: "rfmd",
@@ -465,3 +392,91 @@ package.targets.removeAll { target in
     guard let chosenTests else { return target.name == "BrokerTests" }
     return !chosenTests.contains(target.name) && chosenTests != ["all"]
 }
+
+// MARK: Kinds of targets
+
+// The variables below are computed, because a stored one would not yet have its value when `package` reads it.
+
+/// A target's path under Sources is `Layer/Name`, and the target is named after the last component.
+func name(of path: String) -> String { String(path.split(separator: "/")[1]) }
+
+func library(
+    _ path: String, _ dependencies: [Target.Dependency], _ more: [SwiftSetting] = [], assets: [String] = []
+) -> Target {
+    .target(
+        name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", exclude: assets,
+        swiftSettings: strict + more)
+}
+
+func executable(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
+    .executableTarget(name: name(of: path), dependencies: dependencies, path: "Sources/\(path)", swiftSettings: strict)
+}
+
+func debianLibrary(_ name: String, pkgConfig: String, package: String) -> Target {
+    .systemLibrary(name: name, path: "Sources/C/\(name)", pkgConfig: pkgConfig, providers: [.apt([package])])
+}
+
+func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies, exclude: fixtures[name] ?? [],
+        swiftSettings: strict + (chosenTests == nil ? [] : [.define("SLOW_TESTS")]))
+}
+
+/// The test targets to compile, or `all`. They include their slow tests, which are wrapped in `#if SLOW_TESTS`.
+/// Without this variable, only the quick tests are compiled.
+nonisolated var chosenTests: [String]? { Context.environment["RFMD_TESTS"]?.split(separator: " ").map(String.init) }
+
+// Folders of test data, read by path and not compiled.
+nonisolated var fixtures: [String: [String]] {
+    [
+        "BrokerTests": ["Preload", "Support/log-faults.c", "Support/openapi.py"], "DaemonTests": ["Preload"],
+        "EngineTests": ["Scripts"],
+        "IntakeTests": ["OwnTopics", "Protobuf", "Topics"], "KafkaTransportTests": ["Plugin"],
+        "DeliveryTests": ["pool_server.py"], "DemoTests": ["Preload"],
+        "ImportTests": ["Histories", "Workbooks"],
+        "RegistryTests": ["registry.py"], "SchemaTests": ["validate.py"],
+        "SettingsTests": ["Fixtures"], "SnapshotStoreTests": ["Left"],
+    ]
+}
+
+// MARK: Compiler flags
+
+/// The Makefile sets this for the optimised build (docs/development/testing.md).
+nonisolated var isOptimised: Bool { Context.environment["RFMD_OPTIMISED"] == "1" }
+
+nonisolated var strict: [SwiftSetting] {
+    [
+        .swiftLanguageMode(.v6),
+        .treatAllWarnings(as: .error),
+        .enableUpcomingFeature("ExistentialAny"),
+        .enableUpcomingFeature("MemberImportVisibility"),
+        // The hot path spans several targets, so release builds optimise across modules
+        // (docs/development/decisions/0003-inlining-across-targets.md).
+        .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release)),
+        // One compiler process per target does less work in all than one per batch of files.
+        .unsafeFlags(
+            ["-whole-module-optimization", "-num-threads", "2", "-disable-batch-mode"], .when(configuration: .debug)),
+        .unsafeFlags(["-no-emit-module-separately-wmo"], .when(configuration: .debug)),
+        // The compiler spends a fifth of its time on checks of its own work, which the release build keeps.
+        .unsafeFlags(
+            [
+                "-sil-verify-none", "-disable-sil-ownership-verifier", "-disable-llvm-verify", "-disable-ast-verifier",
+                "-disable-round-trip-debug-types", "-disable-experimental-parser-round-trip",
+            ].flatMap { ["-Xfrontend", $0] }, .when(configuration: .debug)),
+        // Line numbers are enough for backtraces and profiles. Remove this to see variables in a debugger.
+        .unsafeFlags(["-Xfrontend", "-gline-tables-only"]),
+    ]
+}
+
+/// The optimised build optimises the modules that every event passes through, and keeps all debug checks. The development
+/// build optimises nothing, because a module then takes three to six times as long to compile.
+nonisolated var optimised: [SwiftSetting] {
+    isOptimised ? [.unsafeFlags(["-O", "-assert-config", "Debug"], .when(configuration: .debug))] : []
+}
+
+/// Even the release build does not optimise the modules that only read the command line and the configuration.
+nonisolated var cold: [SwiftSetting] {
+    [.unsafeFlags(["-Onone", "-assert-config", "Release"], .when(configuration: .release))]
+}
+
+nonisolated var strictC: [String] { ["-O2", "-Wall", "-Wextra", "-Werror"] }
