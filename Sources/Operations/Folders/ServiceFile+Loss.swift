@@ -25,8 +25,8 @@ extension ServiceFile.Service {
         }
         if lost.isEmpty { return }
         let cost =
-            "This loses what was entered in these files since \(reader.manifest.timeText). Run it before the next "
-            + "backup, which will lack their contents."
+            "This loses what was entered in these files since \(reader.manifest.timeText). Run the repair "
+            + "before the next backup, which will lack their contents."
         let logger = Logger()
         logger.warning(
             .filesLost, "files that the newest backup holds are missing: starting without them",
