@@ -1,4 +1,5 @@
 // Checks the Debian package as far as possible without building it. `make deb-test` tests the installation.
+import Foundation
 import TestSupport
 import Testing
 
