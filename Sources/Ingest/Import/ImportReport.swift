@@ -262,7 +262,7 @@ extension Importer {
 
     private var skippedTablesSection: String {
         var text = ""
-        for part in unreadParts { text += "\(part). It is left out\n" }
+        for part in unreadParts { text += "\(part.text). It is left out\n" }
         for skipped in skippedTables {
             let contents = skipped.kind == .customers ? "one per customer, with no orders" : "no orders"
             let use = skipped.table.lentColumn.map { "Only '\($0)' is read" } ?? "It is left out"

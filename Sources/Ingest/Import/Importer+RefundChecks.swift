@@ -34,13 +34,14 @@ extension Importer {
     /// Throws if a file that could not be read is named like a table of refunds.
     package func refuseUnreadRefunds() throws(Refusal) {
         for part in unreadParts {
-            let names = part.split(separator: ": ").compactMap { $0.split(separator: "/").last.map(String.init) }
+            let names = part.name.split(separator: ": ").compactMap { $0.split(separator: "/").last.map(String.init) }
             for name in names where choices.tableRoles[name.lowercased()] == nil {
                 guard let dot = name.lastIndex(of: "."), Table.meansRefunds(String(name[..<dot])) else { continue }
                 let question = choices.question(about: name, labelled: name, among: [.ignored])
                 throw Refusal(
                     FileProblem(.format, name),
-                    "\(part). It seems to list refunds. To leave it out, pass \(question.advice)", asking: [question])
+                    "\(part.text). It seems to list refunds. To leave it out, pass \(question.advice)",
+                    asking: [question])
             }
         }
     }

@@ -28,7 +28,7 @@ extension Importer {
         for file in files {
             if choices.tableRoles[file.shortName.lowercased()] == .ignored {
                 byFile.append([])
-                unreadParts.append("\(file.shortName): named in --table")
+                unreadParts.append(UnreadPart(file.shortName, "named in --table"))
                 continue
             }
             let found = try TableFinder.contents(of: file, limit: unpackLimit)

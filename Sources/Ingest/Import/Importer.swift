@@ -117,7 +117,7 @@ package final class Importer {
     /// The tables that contain no orders.
     var skippedTables: [SkippedTable] = []
     /// The files, sheets and archive entries in which no table was found, each with the reason.
-    var unreadParts: [String] = []
+    var unreadParts: [UnreadPart] = []
     /// The final state of the orders: which ones count, their amounts and their refunds.
     private(set) var finalOrders: FinalOrders
     /// The final orders as each table reports them, before payments are joined to the orders that they paid.
@@ -163,11 +163,12 @@ package final class Importer {
         reportedOrders = finalOrders
         zone = choices.zone.map { environment.zones(ZoneNames.canonical($0)) } ?? environment.zone
         if let name = choices.zone, zone == nil {
-            throw Refusal("--zone: there is no time zone '\(name)': use a name such as Europe/Berlin", asking: [.zone])
+            throw Refusal(
+                ofOption: "--zone: there is no time zone '\(name)': use a name such as Europe/Berlin", asking: [.zone])
         }
         if let currency = choices.currency, Currencies.exponent(currency) == nil {
             throw Refusal(
-                "--currency: '\(currency)' is not a currency: use its code, such as EUR",
+                ofOption: "--currency: '\(currency)' is not a currency: use its code, such as EUR",
                 asking: [.currency()])
         }
         var customerTables: [Table] = []
@@ -236,7 +237,7 @@ package final class Importer {
         let isHarmless = hasConsents && !isAlone && portraits.unidentifiedRows + portraits.anonymousRefusals == 0
         if let customers, profileCount == 0, !isHarmless, isAlone || knownCustomers.file.isEmpty {
             let problem = problem(withCustomerExport: customers.shortName, hasOrders: !files.isEmpty)
-            throw Refusal("--customers: \(problem)")
+            throw Refusal(ofOption: "--customers: \(problem)")
         }
         addRefusalsOfOrderRows()
         ledger.add(environment.prefixes)

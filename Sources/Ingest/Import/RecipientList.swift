@@ -320,14 +320,15 @@ package struct RecipientList {
             guard let index = indices[Self.key(control)], entries[0].group != nil else {
                 let known =
                     entries[0].group == nil ? "Choose the group column with --group" : "Its groups are \(listed)"
-                throw Refusal("--control: the list has no group '\(control)'. \(known)")
+                throw Refusal(ofOption: "--control: the list has no group '\(control)'. \(known)")
             }
             arms[index] = Assignment.holdoutName
             // The cockpit (the web UI) treats both of these names as the control group.
             let reserved = ["control", Assignment.holdoutName]
             if arms.count(where: { reserved.contains($0.lowercased()) }) > 1 {
                 throw Refusal(
-                    "--control: only the holdout can be called 'control' or '\(Assignment.holdoutName)': rename the other group"
+                    ofOption:
+                        "--control: only the holdout can be called 'control' or '\(Assignment.holdoutName)': rename the other group"
                 )
             }
         } else {

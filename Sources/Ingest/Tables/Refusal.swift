@@ -30,12 +30,15 @@ package struct Refusal: Error, Equatable {
         problems = [problem]
     }
 
+    /// Refuses the value of an option, which the message names.
+    package init(ofOption message: String, asking questions: [Question] = []) {
+        self.init(FileProblem(.answers), message, asking: questions)
+    }
+
     /// Creates a refusal with questions. A multiple-choice question without choices is dropped, because it cannot be
     /// answered. The time zone and the currency are entered as free text, so they need no choices.
     package init(_ message: String, asking questions: [Question] = []) {
         self.message = message
-        // A message that begins with an option refuses that option's value.
-        if message.hasPrefix("--") { problems = [FileProblem(.answers)] }
         self.questions = questions.filter { !$0.choices.isEmpty || ["zone", "currency"].contains($0.option) }
     }
 }

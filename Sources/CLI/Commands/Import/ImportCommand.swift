@@ -70,7 +70,7 @@ enum ImportCommand {
 
     /// Opens the output file along with the inputs, so that a bad path is reported before a long import rather than
     /// after it.
-    private static func openFiles(_ invocation: Invocation) throws(TextFailure) -> (
+    private static func openFiles(_ invocation: Invocation) throws -> (
         [DiskFile], [String], AtomicFile?
     ) {
         var paths: [String] = []
@@ -83,7 +83,8 @@ enum ImportCommand {
         var output: AtomicFile?
         if let target = invocation.importTarget, target != "-" {
             for source in paths + invocation.customerFiles where AtomicFile.isSame(target, source) {
-                throw TextFailure(text: "--output '\(target)' is also an input file, and would be overwritten")
+                throw ImportedFiles.Refused(
+                    refusal: Refusal(ofOption: "--output '\(target)' is also an input file, and would be overwritten"))
             }
             output = try AtomicFile(target)
         }
@@ -116,8 +117,9 @@ enum ImportCommand {
         var suggestsAnnouncing = false
         if sends || compares {
             guard let configuration else {
-                throw TextFailure(
-                    text: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE")
+                throw ImportedFiles.Refused(
+                    refusal: Refusal(
+                        ofOption: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE"))
             }
             try requireSendable(importer, configuration, imported.layout)
             let options = invocation.sendingOptions(for: imported, configuration)
@@ -191,12 +193,13 @@ enum ImportCommand {
         throw ImportedFiles.Refused(refusal: Refusal(advice, asking: [question]), layout: imported.layout)
     }
 
-    static func requireProfileTime(_ importer: Importer) throws(TextFailure) {
+    static func requireProfileTime(_ importer: Importer) throws {
         guard importer.lacksProfileTime else { return }
-        throw TextFailure(
-            text:
-                "--customers: the file does not say when it was exported, so its values could override newer ones. "
-                + "Pass the export time, for example --exported 2026-11-23T09:00:00Z")
+        throw ImportedFiles.Refused(
+            refusal: Refusal(
+                ofOption:
+                    "--customers: the file does not say when it was exported, so its values could override newer ones. "
+                    + "Pass the export time, for example --exported 2026-11-23T09:00:00Z"))
     }
 
     static func requireSendable(_ importer: Importer, _ configuration: Configuration, _ layout: Digest? = nil) throws {

@@ -250,13 +250,14 @@ struct ImportedFiles {
             let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
             guard parts.count == 2 else {
                 throw Refusal(
-                    "--column: '\(text)' is not of the form NAME=COLUMN, as in --column 'region=Billing Province'")
+                    ofOption:
+                        "--column: '\(text)' is not of the form NAME=COLUMN, as in --column 'region=Billing Province'")
             }
             choices.portraitColumns[parts[0]] = parts[1]
         }
         for entry in invocation.all("meaning") { try choices.addMeaning(entry) }
         if let path = invocation.value("save-mapping"), !ImportMappings.isMapping(path) {
-            throw Refusal("--save-mapping: '\(path)' does not end in \(ImportMappings.suffix)")
+            throw Refusal(ofOption: "--save-mapping: '\(path)' does not end in \(ImportMappings.suffix)")
         }
         choices.sheet = invocation.value("sheet")
         try choices.addTableRoles(invocation.value("table") ?? "")
@@ -271,13 +272,13 @@ struct ImportedFiles {
         }
         if let text = invocation.value("exported") {
             guard let time = CivilTime.parse(text) else {
-                throw Refusal("--exported: '\(text)' is not an RFC 3339 time such as 2026-11-23T00:00:00Z")
+                throw Refusal(ofOption: "--exported: '\(text)' is not an RFC 3339 time such as 2026-11-23T00:00:00Z")
             }
             choices.exportTime = time
         }
         if let text = invocation.value("dates") {
             guard let order = DateOrder(rawValue: text) else {
-                throw Refusal("--dates: '\(text)' is neither dmy (day first) nor mdy (month first)")
+                throw Refusal(ofOption: "--dates: '\(text)' is neither dmy (day first) nor mdy (month first)")
             }
             choices.dateOrder = order
         }
@@ -286,7 +287,7 @@ struct ImportedFiles {
         {
             guard let text = invocation.value(option) else { return nil }
             if let word = Word(rawValue: text.lowercased()) { return word }
-            throw Refusal("--\(option): '\(text)' is neither \(one.rawValue) nor \(other.rawValue)")
+            throw Refusal(ofOption: "--\(option): '\(text)' is neither \(one.rawValue) nor \(other.rawValue)")
         }
         choices.discounts = try word(of: "discounts", ImportChoices.DiscountForm.money, or: .percent)
         choices.unpaid = try word(of: "unpaid", ImportChoices.Unpaid.sale, or: .nothing)
@@ -294,12 +295,12 @@ struct ImportedFiles {
         if let text = invocation.value("overlap") {
             (choices.overlap, choices.keepsSalesApart) = (SaleOverlap(rawValue: text), text == "none")
             guard choices.overlap != nil || choices.keepsSalesApart else {
-                throw Refusal("--overlap: '\(text)' is not one of proven, likely, all and none")
+                throw Refusal(ofOption: "--overlap: '\(text)' is not one of proven, likely, all and none")
             }
         }
         if let text = invocation.value("decimal") {
             guard text == "," || text == "." else {
-                throw Refusal("--decimal: '\(text)' is not a decimal separator: expected ',' or '.'")
+                throw Refusal(ofOption: "--decimal: '\(text)' is not a decimal separator: expected ',' or '.'")
             }
             choices.decimalSeparator = text.utf8.first
         }

@@ -31,7 +31,7 @@ package struct ConflictAnswers: Sendable {
             } else {
                 let kinds = Kind.allCases.map(\.rawValue).joined(separator: ", ")
                 throw Refusal(
-                    "--earlier: '\(entry)' is not ask, missing=cancel, missing-files=cancel, CASE=same or "
+                    ofOption: "--earlier: '\(entry)' is not ask, missing=cancel, missing-files=cancel, CASE=same or "
                         + "CASE=separate. The cases are \(kinds)"
                 )
             }

@@ -151,7 +151,8 @@ package struct ImportChoices: Sendable {
         let known = chosen.flatMap { parts($0.lowercased()) }
         if let unknown = chosen.isEmpty ? sheet : parts(sheet).first(where: { !known.contains($0.lowercased()) }) {
             throw Refusal(
-                "--sheet: there is no sheet '\(unknown)' with a table. The sheets are \(all.joined(separator: ", "))",
+                ofOption:
+                    "--sheet: there is no sheet '\(unknown)' with a table. The sheets are \(all.joined(separator: ", "))",
                 asking: [.sheet(among: all)])
         }
         return files.map { $0.filter { $0.sheet.map { chosen.contains($0) } ?? true } }

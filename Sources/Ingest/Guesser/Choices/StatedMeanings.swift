@@ -36,7 +36,8 @@ extension ImportChoices {
             let meaning = RowMeaning.allCases.first(where: { Self.key(entry) == "\(subject)=\($0.rawValue)" })
         else {
             throw Refusal(
-                "--meaning: '\(entry)' is not of the form COLUMN=VALUE=MEANING, as in 'Type=Credit Note=refund'. "
+                ofOption:
+                    "--meaning: '\(entry)' is not of the form COLUMN=VALUE=MEANING, as in 'Type=Credit Note=refund'. "
                     + "The meanings are sale, refund, refunded and nothing")
         }
         meanings[subject] = meaning
@@ -58,7 +59,7 @@ extension ImportChoices {
         for subject in meanings.keys.sorted() where !tables.isEmpty {
             if prefixes.contains(where: { subject.hasPrefix($0) }) { continue }
             let (column, all) = (subject.prefix { $0 != "=" }, names.joined(separator: ", "))
-            throw Refusal("--meaning: no table of orders has a column '\(column)'. The columns are \(all)")
+            throw Refusal(ofOption: "--meaning: no table of orders has a column '\(column)'. The columns are \(all)")
         }
     }
 

@@ -43,7 +43,8 @@ extension ImportChoices {
         if entry.isEmpty { return }
         let roles = TableRole.allCases.map(\.rawValue).joined(separator: ", ")
         throw Refusal(
-            "--table: '\(entry)' is not of the form NAME=ROLE, as in returns.csv=refunds. The roles are \(roles)")
+            ofOption:
+                "--table: '\(entry)' is not of the form NAME=ROLE, as in returns.csv=refunds. The roles are \(roles)")
     }
 
     /// The role of the table's sheet, or else of its file.

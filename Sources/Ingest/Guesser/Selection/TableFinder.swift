@@ -6,7 +6,7 @@ package struct TableFinder {
     package struct Contents {
         package var tables: [Table] = []
         /// The sheets and archive entries that may hold orders but could not be read as a table, each with the reason.
-        package var unread: [String] = []
+        package var unread: [UnreadPart] = []
         /// Whether the file has no table, and no date that could be an order's either.
         package var lacksDates = false
 
@@ -88,7 +88,7 @@ package struct TableFinder {
             // An archive or a folder may have a note beside its tables.
             let isOneLine = try file.firstBytes(4_096).split { $0 == 0x0A || $0 == 0x0D }.count == 1
             if file is ZipEntry || isOneLine && source.name.lowercased().hasSuffix(".txt") {
-                return Contents(unread: ["\(source.name): no columns were found"], lacksDates: true)
+                return Contents(unread: [UnreadPart(source.name, "no columns were found")], lacksDates: true)
             }
             throw Refusal(
                 FileProblem(.format, source.name),
@@ -139,7 +139,8 @@ package struct TableFinder {
             if count == 0 { return Contents() }
             let name = file.label(sheet: sheet)
             return Contents(
-                unread: ["\(name): \(count.counted("row")), no header row with order columns"], lacksDates: !hasDates)
+                unread: [UnreadPart(name, "\(count.counted("row")), no header row with order columns")],
+                lacksDates: !hasDates)
         }
         let parts = try TableRows.parts(of: rows, best)
         if parts.allSatisfy({ $0.header == best.headerRow && $0.names.count == best.columns.count }) {

@@ -23,7 +23,7 @@ extension TableSelection {
         let amountNames = sheets.filter(\.isPlausible).map(\.amountName)
         for sheet in sheets where !amountNames.isEmpty && !amountNames.contains(sheet.amountName) {
             let rows = try sheet.table.countRows().counted("row")
-            unread.append("\(sheet.table.name): \(rows), other columns than the orders (--sheet all adds it)")
+            unread.append(UnreadPart(sheet.table.name, "\(rows), other columns than the orders (--sheet all adds it)"))
             files[file].removeAll { $0.isInSameSheet(as: sheet.table) }
             sheets.removeAll { $0.table === sheet.table }
         }

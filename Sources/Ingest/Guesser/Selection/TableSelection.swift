@@ -7,7 +7,7 @@ package struct TableSelection {
     /// The tables to read, by file.
     package var files: [[Table]]
     /// The sheets that are left out, each with the reason.
-    package var unread: [String] = []
+    package var unread: [UnreadPart] = []
     let choices: ImportChoices
     let currency: String?
 
@@ -29,11 +29,11 @@ package struct TableSelection {
 
     private mutating func leaveOutUnwantedTables() throws(Refusal) {
         for table in files.joined() where choices.role(of: table) == .ignored {
-            unread.append("\(table.name): \(try table.countRows().counted("row")), named in --table")
+            unread.append(UnreadPart(table.name, "\(try table.countRows().counted("row")), named in --table"))
             replace(table, with: nil)
         }
         for table in files.joined() where PaymentBill.isSummary(table) && files.joined().count > 1 {
-            unread.append("\(table.name): the summary of a bill")
+            unread.append(UnreadPart(table.name, "the summary of a bill"))
             replace(table, with: nil)
         }
     }

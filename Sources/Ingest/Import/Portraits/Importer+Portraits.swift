@@ -44,7 +44,8 @@ extension Importer {
             let isAttribute = schema.field(ofAttribute: name) != nil
             guard isAttribute || schema.dimensions.contains(name) else {
                 throw Refusal(
-                    "--column: '\(name)' is not declared. Add it to 'attributes' or 'dimensions' in the configuration file, and pass that file with --config"
+                    ofOption:
+                        "--column: '\(name)' is not declared. Add it to 'attributes' or 'dimensions' in the configuration file, and pass that file with --config"
                 )
             }
             let candidates = tables.filter { isAttribute || $0.roles != nil }.map(\.table)
@@ -53,7 +54,8 @@ extension Importer {
             let all = candidates.flatMap { $0.columns.map(\.text) }.filter { seen.insert($0).inserted }
             let hint = Spelling.nearest(column, among: all).map { "; did you mean '\($0)'?" } ?? "."
             throw Refusal(
-                "--column: no table has a column '\(column)' for \(name)\(hint) The columns are \(all.joined(separator: ", "))"
+                ofOption:
+                    "--column: no table has a column '\(column)' for \(name)\(hint) The columns are \(all.joined(separator: ", "))"
             )
         }
     }

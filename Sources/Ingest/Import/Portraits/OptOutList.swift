@@ -27,14 +27,16 @@ struct OptOutList {
         addresses = Set(addresses).sorted()
         if addresses.isEmpty {
             throw Refusal(
-                "--opt-outs: \(name) has no email address. To opt out by id, pass --customers a table with the columns "
+                ofOption:
+                    "--opt-outs: \(name) has no email address. To opt out by id, pass --customers a table with the columns "
                     + "customer_id and unsubscribed (docs/people/consent.md). If nobody has opted out, leave the option out"
             )
         }
         // Mailchimp's export of an audience is an archive that has the subscribers too.
         if sources.count > 1 {
             throw Refusal(
-                "--opt-outs: \(name) has several lists: \(sources.map(\.name).joined(separator: "; ")). Everybody in "
+                ofOption:
+                    "--opt-outs: \(name) has several lists: \(sources.map(\.name).joined(separator: "; ")). Everybody in "
                     + "them would be opted out, so save each list of opt-outs as a file of its own, and pass that")
         }
     }
@@ -65,7 +67,8 @@ struct OptOutList {
             }
             if let word = Self.agreement(in: cells, header, optIns) {
                 throw Refusal(
-                    "--opt-outs: \(table.name), row \(row.number) says '\(word)', but everybody in the file would be "
+                    ofOption:
+                        "--opt-outs: \(table.name), row \(row.number) says '\(word)', but everybody in the file would be "
                         + "opted out. Export only those who have opted out, or pass the file with --customers")
             }
             let said = Self.hasBounced(cells, header) ? .optedOut : Self.statement(cells, optOuts)
@@ -189,7 +192,8 @@ extension Importer {
         let fields = optOutFields
         if fields.isEmpty && !optOuts.isEmpty {
             throw Refusal(
-                "--opt-outs: no consent is declared, so rfmd could not record them. Add 'marketing: consent' to "
+                ofOption:
+                    "--opt-outs: no consent is declared, so rfmd could not record them. Add 'marketing: consent' to "
                     + "'attributes' in the configuration file, reload rfmd, and pass that file with --config")
         }
         // A time that is too late can only outweigh a grant, so it never makes anybody contactable.

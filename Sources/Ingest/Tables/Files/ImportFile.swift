@@ -38,8 +38,8 @@ package struct FileSelection {
     }
 
     /// Returns the report's line about a file that is not read.
-    package static func note(unread path: String) -> String {
-        "\(path): unsupported file format (unpack it or save it as XLSX)"
+    package static func note(unread path: String) -> UnreadPart {
+        UnreadPart(path, "unsupported file format (unpack it or save it as XLSX)")
     }
 
     private static let readable = [".csv", ".tsv", ".txt", ".xlsx", ".xlsm", ".xls", ".zip"]
