@@ -1,7 +1,7 @@
 // Says in words whom a campaign selects.
 import { names } from './api.js';
 import { h, t, isRepetition, ladderName, rungName, tagName, warningName } from './ui.js';
-import { move, orderedIn } from './selection.js';
+import { moveName, orderedName } from './selection.js';
 import { inWords } from './meaning.js';
 import { daysName, splitName } from './periods.js';
 
@@ -28,8 +28,8 @@ export function audience({ kind, selection }) {
     list && t(reason || due ? 'audience.list.part' : 'audience.list'),
     names.warnings.some(({ name }) => name === reason) && warningName(reason),
     where && inWords(String(where), Boolean(trigger)),
-    moved && move(selection),
-    ordered && t('step.ordered') + t('colon') + orderedIn(selection),
+    moved && moveName(selection),
+    ordered && t('step.ordered') + t('colon') + orderedName(selection),
     first && t('cohorts.first') + t('colon') + daysName(first),
     split && splitName(split),
     'q' in selection && t('audience.search'),

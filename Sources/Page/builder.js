@@ -5,7 +5,8 @@ import { InvalidField } from './dialog.js';
 import { SIGNS, allFields, condition, emptyRow, joined, readRule, rowProblem } from './conditions.js';
 import { fault, inWords } from './meaning.js';
 import { explained } from './refusals.js';
-import { dropDown, knownValues } from './selection.js';
+import { dropDown } from './drop-down.js';
+import { knownValues } from './filter-values.js';
 
 /** @typedef {import('./conditions.js').Row} Row */
 

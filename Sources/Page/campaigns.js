@@ -7,7 +7,7 @@ import { cardsOf, isChanging, statusNotes } from './campaign-status.js';
 import { campaignTools, formLink, mayEditCampaigns } from './one-off.js';
 import { loadEdits, mayManage } from './edits.js';
 import { playbookControls, playbooksOf, reachFigures } from './playbooks.js';
-import { editNotices } from './rule-edits.js';
+import { editNotices } from './edit-notices.js';
 import { notice as emptyState } from './states.js';
 import { armName, figuresTable, fold, groupsTable, tierBreakdown, verdictOf, verdictTag } from './uplift.js';
 

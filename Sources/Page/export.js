@@ -1,7 +1,7 @@
 // The link that exports a list as CSV, and the choice of the file's variant.
 import { kept, url } from './api.js';
 import { h, t, icon } from './ui.js';
-import { dropDown } from './selection.js';
+import { dropDown } from './drop-down.js';
 
 const VARIANTS = ['plain', 'point', 'comma'];
 

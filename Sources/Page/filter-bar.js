@@ -4,7 +4,9 @@ import { h, t, small, icon, popup, ladderName, ordered, rungName, tagName, warni
 import { groupingName } from './labels.js';
 import { fault } from './meaning.js';
 import { newSegmentButton } from './segments.js';
-import { attributes, chosenName, dropDown, knownValues, listFilters, loadedValues, scopeFilters } from './selection.js';
+import { attributes, chosenName, listFilters, scopeFilters } from './selection.js';
+import { dropDown } from './drop-down.js';
+import { knownValues, loadedValues } from './filter-values.js';
 
 /** @typedef {Object<string, string>} Query */
 

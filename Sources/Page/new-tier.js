@@ -5,7 +5,7 @@ import { builder } from './builder.js';
 import { allFields } from './conditions.js';
 import { field, inputField, InvalidField, openDialog } from './dialog.js';
 import { editButton, review } from './edits.js';
-import { dropDown } from './selection.js';
+import { dropDown } from './drop-down.js';
 import { REMINDER_TAG, definitionOf, withReminder } from './templates.js';
 import { candidates, inherits, outOfReach, rungEdits, widened } from './tier-edits.js';
 

@@ -35,7 +35,9 @@ import { addressAdvice, explained } from './refusals.js';
 import { newTierButton } from './new-tier.js';
 import { numberAdvice, typedNumber, unambiguous } from './numbers.js';
 import { useDraftFit } from './sentences.js';
-import { applyButton, editNotices, historyCard, isJustChanged, presetButton, ruleButton, undoLastButton } from './rule-edits.js';
+import { applyButton, presetButton, ruleButton } from './rule-edits.js';
+import { historyCard, isJustChanged, undoLastButton } from './edit-history.js';
+import { editNotices } from './edit-notices.js';
 
 // A draft holds the rules that differ from those in force, by the names they have in the address.
 const rungKey = (ladder, name) => `rung.${ladder}.${name}`,

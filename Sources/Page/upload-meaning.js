@@ -1,6 +1,6 @@
 // Shows what the rows of an upload were taken to mean, and lets the manager correct or confirm it (docs/orders/import.md).
 import { h, t, translation, card, totalMoney, expander, plainTable } from './ui.js';
-import { dropDown } from './selection.js';
+import { dropDown } from './drop-down.js';
 import { tableName } from './source.js';
 import { ROLES, formAnswers, questionField } from './upload-questions.js';
 

@@ -14,6 +14,18 @@ static const rfmd_asset assets[] = {
     {"Page/connections.js", (const unsigned char[]){
 #embed "../../Page/connections.js"
     , 0}},
+    {"Page/drop-down.js", (const unsigned char[]){
+#embed "../../Page/drop-down.js"
+    , 0}},
+    {"Page/edit-history.js", (const unsigned char[]){
+#embed "../../Page/edit-history.js"
+    , 0}},
+    {"Page/edit-notices.js", (const unsigned char[]){
+#embed "../../Page/edit-notices.js"
+    , 0}},
+    {"Page/filter-values.js", (const unsigned char[]){
+#embed "../../Page/filter-values.js"
+    , 0}},
     {"Page/join.js", (const unsigned char[]){
 #embed "../../Page/join.js"
     , 0}},
