@@ -235,6 +235,25 @@ def only_a_sender_with_a_cockpit_becomes_active(shop):
     assert await_active([first, second]) is second
 
 
+def a_sole_sender_restarts_without_its_cockpit(shop):
+    crm, erp = Receiver(), Receiver()
+    destinations = [webhook("crm", crm, "tier", contact="email"), webhook("erp", erp, "tier")]
+    [office] = start_shop(shop, destinations, "office-1")
+    for command in "cockpit", "deliver":
+        office.start(command)
+    await_active([office])
+    for command in "cockpit", "deliver":
+        office.services[command].crash()
+
+    office.start("deliver")
+    produce(shop, orders("ann")[0] | {"attributes": {"email": "ann@shop.example"}})
+    wait_for("the event that needs no contact", lambda: erp.events)
+    assert not crm.events
+    office.start("cockpit")
+    wait_for("the event that needs one", lambda: crm.events)
+    assert crm.events[0]["data"]["contacts"] == {"email": "ann@shop.example"}
+
+
 def a_sender_without_the_key_reports_the_gap(shop):
     crm = Receiver()
     del shop.settings["deliver"]["failover"]
@@ -280,7 +299,8 @@ def the_subscribers_of_the_manual_know_everybody(shop):
 
 SCENARIOS = [
     the_subscribers_of_the_manual_know_everybody, a_sender_without_the_key_reports_the_gap,
-    only_a_sender_with_a_cockpit_becomes_active, two_senders_are_killed_paused_and_emptied,
+    only_a_sender_with_a_cockpit_becomes_active, a_sole_sender_restarts_without_its_cockpit,
+    two_senders_are_killed_paused_and_emptied,
 ]
 
 if __name__ == "__main__":

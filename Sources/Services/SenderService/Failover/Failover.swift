@@ -122,9 +122,11 @@ final class Failover: Sendable {
     // MARK: The thread
 
     private func takePart(mayResume: inout Bool) throws {
-        try askCockpit()
+        try requireCockpitUnlessAlone(isMember: false)
         if try setting.client.topics()[setting.log.partition.topic] == nil { try createTopic() }
         let log = try setting.log.reading(setting.client.reader("failover", endsAtLastStableOffset: true)) {}
+        // Without a cockpit, a sender may continue its own work, but does not take over another's.
+        if SenderElection.formerName(of: setting.client.instance, in: log) == nil { try askCockpit() }
         let election = try SenderElection(setting.senders, log, mayResume: mayResume)
         state.withLock { [wake = election.source.wake] in $0.wake = wake }
         defer {
@@ -148,7 +150,7 @@ final class Failover: Sendable {
                 state.withLock { $0.problem = election.problem }
             }
             if TrustedClock.monotonic() - askedAt >= Self.cockpitMilliseconds {
-                try askCockpit()
+                try requireCockpitUnlessAlone(isMember: true)
                 askedAt = TrustedClock.monotonic()
             }
             election.source.wait(timeout: Self.commitMilliseconds)
@@ -226,8 +228,17 @@ final class Failover: Sendable {
         } catch { throw TextFailure(text: "a destination needs contacts, but \(error.text)") }
     }
 
-    /// Makes an active sender give way if its cockpit has not answered for a while. Without a standby it stays, because
-    /// the other destinations need no contacts. The questions have a thread of their own, so that they delay no commit.
+    /// A sender that no other could replace does without a cockpit, because some destinations may need no contacts.
+    /// After a crash, its own former session counts as another sender until it has expired.
+    private func requireCockpitUnlessAlone(isMember: Bool) throws(TextFailure) {
+        do { try askCockpit() } catch {
+            let members = (try? setting.senders.instances(reading: []).members.count) ?? 0
+            if members > (isMember ? 1 : 0) { throw error }
+        }
+    }
+
+    /// Makes an active sender give way to a standby if its cockpit has not answered for a while. The questions have a
+    /// thread of their own, so that they delay no commit.
     private struct CockpitWatch {
         private let lookup = SlowLookup<Bool>("failover-check", patience: 0, maxAge: cockpitMilliseconds)
         private var contentAt = TrustedClock.monotonic()
@@ -237,10 +248,7 @@ final class Failover: Sendable {
                 contentAt = TrustedClock.monotonic()
                 return
             }
-            let shouldStay = lookup.latest {
-                (try? failover.askCockpit()) != nil
-                    || (try? failover.setting.senders.instances(reading: []).members.count) ?? 1 <= 1
-            }
+            let shouldStay = lookup.latest { (try? failover.requireCockpitUnlessAlone(isMember: true)) != nil }
             if shouldStay.value != false { contentAt = TrustedClock.monotonic() }
             guard TrustedClock.monotonic() - contentAt >= patienceMilliseconds else { return }
             throw TextFailure(text: "a destination needs contacts, but this machine's cockpit no longer answers")

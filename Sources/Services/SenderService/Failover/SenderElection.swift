@@ -18,10 +18,17 @@ final class SenderElection {
     /// Set once this membership is of no further use, and a new one must be begun.
     private(set) var ending: TransportFailure?
 
+    private static let rankDigits = 19
+
+    /// Returns the name that an instance had as a member, if it was the last to be active.
+    static func formerName(of instance: String, in log: PositionLog) -> String? {
+        log.claimant.flatMap { $0.dropFirst(rankDigits + 1) == instance ? $0 : nil }
+    }
+
     /// With `mayResume`, the sender that was last active takes its place again without waiting for its session to end.
     init(_ client: any Brokers, _ log: PositionLog, mayResume: Bool) throws(TransportFailure) {
-        let rank = String(repeating: "0", count: 19 - String(log.end).count) + String(log.end)
-        let former = log.claimant.flatMap { mayResume && $0.dropFirst(rank.count + 1) == client.instance ? $0 : nil }
+        let rank = String(repeating: "0", count: Self.rankDigits - String(log.end).count) + String(log.end)
+        let former = mayResume ? Self.formerName(of: client.instance, in: log) : nil
         name = former ?? "\(rank)-\(client.instance)"
         source = try client.consumer(
             name: name, joining: Subscription([log.partition.topic]), prefetch: PrefetchLimits(partitions: 1),
