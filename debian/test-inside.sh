@@ -223,6 +223,9 @@ systemctl start rfmd-deliver
 within counts 400
 within rfmd deliver sync erp
 within grep -q "^webhook-signature: v1," /test/received
+not logged rfmd-deliver "has applied the configuration"
+systemctl reload rfmd
+within logged rfmd-deliver "has applied the configuration"
 systemctl reload rfmd-deliver
 is "$(find /var/lib/rfmd-deliver ! -user rfmd)" ""
 kill "$receiver"

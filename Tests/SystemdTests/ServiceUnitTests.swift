@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func unitUsesExistingCommandsAndOptions() throws {
-        let lines = try unit().split(separator: "\n").filter { $0.hasPrefix("Exec") }
+        let lines = try unit().split(separator: "\n").filter { $0.hasPrefix("Exec") && $0.contains("/bin/rfmd ") }
         #expect(lines.count == 2)
         for line in lines {
             let words = line.drop { $0 != "=" }.dropFirst().split(separator: " ").map(String.init)
@@ -78,7 +78,8 @@ import Testing
     @Test func mainProcessDetectsAnInvalidConfiguration() throws {
         let lines = try unit().split(separator: "\n")
         #expect(lines.contains("RestartPreventExitStatus=78"))
-        #expect(lines.filter { $0.hasPrefix("Exec") }.map { $0.prefix { $0 != "=" } } == ["ExecStart", "ExecReload"])
+        let commands = lines.filter { $0.hasPrefix("Exec") }.map { $0.prefix { $0 != "=" } }
+        #expect(commands == ["ExecStart", "ExecReload", "ExecReload"])
         let folder = try TemporaryFolder()
         let path = try folder.write("no: configuration\n", to: "rfmd.yaml")
         #expect(try Command.run(try Repository.binary(), ["run", "--config", path]).status == 78)
