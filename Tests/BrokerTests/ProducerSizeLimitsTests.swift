@@ -47,6 +47,7 @@ import Testing
             (RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS, ": retrying", 6),
             (RD_KAFKA_RESP_ERR_COORDINATOR_LOAD_IN_PROGRESS, ": retrying", 6),
             (RD_KAFKA_RESP_ERR_NOT_COORDINATOR, ": retrying", 6),
+            (RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH, "", 6),
             (RD_KAFKA_RESP_ERR_CONCURRENT_TRANSACTIONS, "", 4),
             (RD_KAFKA_RESP_ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, ": retrying", 4),
         ] as [(rd_kafka_resp_err_t, String, Int32)])

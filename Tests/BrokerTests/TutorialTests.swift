@@ -210,6 +210,8 @@ extension BrokerTests {
             try daemon.pressControlC()
             let summary = "code=stopped records=2933 accepted=2933 duplicates=0 skipped=0 rejected=0"
             #expect(daemon.output.contains(summary), "\(daemon.output)")
+            let fencing = /WARN .*(code=worker_restarting worker=intake|old epoch)/
+            #expect(!daemon.output.contains(fencing), "an import is no fault: \(daemon.output)")
         }
     }
 }

@@ -13,9 +13,6 @@ package struct LocalLog: Brokers {
     package var group: String
     package let instance: String
 
-    /// How the failure of a fenced producer begins.
-    package static let takeoverReason = "another producer has taken over the name"
-
     /// Touches nothing. Until `create` has run in some process, the clients fail with `.retriable`.
     package init(folder: String, group: String, instance: String, restoreCommand: String? = nil) {
         (dataFolder, self.group, self.instance) = (DataFolder(folder), group, instance)

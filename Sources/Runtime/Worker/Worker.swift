@@ -72,7 +72,7 @@ final class WorkerControl: Sendable {
                         $0.phase = .starting
                         $0.shards = []
                     }
-                    observer.observe(.reset(reason: reason.text, delay: delay), worker: number)
+                    observer.observe(.reset(reason: reason, delay: delay), worker: number)
                     pause(delay, clock)
                 }
             }

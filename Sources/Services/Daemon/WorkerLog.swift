@@ -2,7 +2,6 @@
 // processes a set of shards, and each shard holds one partition's customer state. A shard is recovered by replaying its
 // journal of committed batches, starting from memory, a snapshot or its genesis (the initial empty state).
 import Codec
-import LocalLog
 import Model
 import Telemetry
 import Threads
@@ -113,11 +112,14 @@ struct WorkerLog: WorkerObserver {
                 .brokersUnreachable, "no broker can be reached: waiting", [workerField, ("problem", problem)])
         case .connection(nil): logger.notice(.brokersReconnected, "brokers can be reached again", [workerField])
         case .reset(let reason, let delay):
-            // The embedded log has one daemon, so only a command can fence its intake. An import does so on purpose.
-            let isFault = worker >= 0 || !reason.hasPrefix(LocalLog.takeoverReason)
+            // An import fences the intake on purpose, and so does an instance that takes it over.
+            let isFault = if case .fenced = reason { worker >= 0 } else { true }
             logger.log(
-                isFault ? .warning : .debug, .workerRestarting, "restarting the worker from its last commit",
-                [workerField, ("reason", reason), ("in_ms", String(delay))])
+                isFault ? .warning : .info, .workerRestarting,
+                isFault
+                    ? "restarting the worker from its last commit"
+                    : "restarting the intake, as is usual after an import or a handover",
+                [workerField, ("reason", reason.text), ("in_ms", String(delay))])
         case .rejected(let reasons):
             let counts = reasons.map { ($0.key.name, String($0.value)) }.sorted { $0.0 < $1.0 }
             let remedy = reasons[.keyMismatch] == nil ? [] : [("remedy", "set intake: true on that input")]

@@ -344,10 +344,14 @@ final class Client {
         RD_KAFKA_RESP_ERR_COORDINATOR_NOT_AVAILABLE, RD_KAFKA_RESP_ERR_NOT_COORDINATOR,
     ].map { "\(String(cString: rd_kafka_err2str($0))): retrying" }
 
+    /// Fencing is the normal result of a takeover. The fenced worker logs the consequences itself.
+    private static let fencingTexts = [
+        "fenced by a newer instance", String(cString: rd_kafka_err2str(RD_KAFKA_RESP_ERR_INVALID_PRODUCER_EPOCH)),
+    ]
+
     /// Returns the syslog level for a librdkafka log line. Expected warnings are lowered to info.
     package static func level(_ level: Int32, of line: String) -> Int32 {
-        // Fencing is the normal result of a takeover. The fenced worker logs the consequences itself.
-        let isExpected = expectedWarnings.contains { line.hasSuffix($0) } || line.contains("fenced by a newer instance")
+        let isExpected = expectedWarnings.contains { line.hasSuffix($0) } || fencingTexts.contains { line.contains($0) }
         return isExpected ? max(level, LOG_INFO) : level
     }
 

@@ -64,7 +64,7 @@ final class LocalTransactionSink: TransactionSink {
     private func requireCurrentEpoch(_ database: Database) throws {
         guard let epoch else { throw TransportFailure.fatal("the producer '\(name)' was not initialised") }
         if try database.number("SELECT epoch FROM producers WHERE name = ?", .text(name)) == epoch { return }
-        throw TransportFailure.fenced("\(LocalLog.takeoverReason) '\(name)'")
+        throw TransportFailure.fenced("another producer has taken over the name '\(name)'")
     }
 
     private func store(_ inputs: InputOffsets, in database: Database) throws {

@@ -44,7 +44,7 @@ package enum WorkerEvent: Sendable, Equatable {
     /// The brokers are unreachable, or reachable again if `problem` is nil.
     case connection(problem: String?)
     /// The worker has discarded its shards and clients, and starts over after `delay` ms.
-    case reset(reason: String, delay: Int64)
+    case reset(reason: TransportFailure, delay: Int64)
     /// The number of records rejected since the last such event, by reason.
     case rejected([RejectionReason: UInt64])
     /// Some records in this topic are being skipped because its mapping does not cover their kind. Only the first few

@@ -24,8 +24,8 @@ final class WorkerRun {
             switch event {
             case .snapshotWritten(_, _, let customers, let milliseconds):
                 snapshots.withLock { $0.append((customers, milliseconds)) }
-            case .snapshotFailed(_, let reason), .reset(let reason, _), .snapshotUnusable(_, let reason):
-                problem.withLock { $0 = reason }
+            case .snapshotFailed(_, let reason), .snapshotUnusable(_, let reason): problem.withLock { $0 = reason }
+            case .reset(let reason, _): problem.withLock { $0 = reason.text }
             case .rejected(let reasons): problem.withLock { $0 = "records were rejected: \(reasons)" }
             case .versionInstalled(_, let version): installedVersion.withLock { $0 = version }
             default: break

@@ -359,7 +359,7 @@ private struct TraceObserver: WorkerObserver, @unchecked Sendable {
         case .snapshotCopyFailed(let shard, let reason): "shard \(shard): a copy failed: \(reason)"
         case .hangingTransactions(let partitions): "aborts possibly hanging transactions in \(partitions)"
         case .connection(let problem): problem ?? "the brokers are reachable again"
-        case .reset(let reason, _): "starts a new session: \(reason)"
+        case .reset(let reason, _): "starts a new session: \(reason.text)"
         case .rejected(let reasons): "\(reasons.values.reduce(0, +)) records rejected"
         case .kindsSkipped(let topic, let kinds): "\(topic): skips \(kinds.joined(separator: ", "))"
         case .needsIntake(let topic, let need): "\(topic) needs the intake: \(need.rawValue)"
