@@ -131,7 +131,7 @@ def rfmd_measurement(measure):
             options = self.options
             names = ["warnings", "dead_letters", "journal", "versions"] + (["lifecycle"] if options.rules == "all" else [])
             if self.has_intake:
-                names += ["events", "intake", "identity", "requests", "relay", "erased", "snapshots"]
+                names += ["events", "intake", "identity", "requests", "relay", "erased", "snapshots", "profiles", "health"]
                 snapshots += ", in_kafka: true"
             outputs = ", ".join([f"tier: {self.target}"] + [f"{name}: {self.target}.{name}" for name in names])
             with open(self.configuration, "w") as file:
@@ -139,7 +139,7 @@ def rfmd_measurement(measure):
 kafka: {{ bootstrap: "{options.bootstrap}", group: {self.target}, properties: {{ compression.type: lz4 }} }}
 inputs: [ {{ topic: {self.source}, fields: {{ occurred_at: {{ at: /occurred_at, unit: ms }} }} }} ]
 money: {{ currency: CNY }}
-outputs: {{ topics: {{ {outputs} }} }}
+outputs: {{ profiles: {str(self.has_intake).lower()}, topics: {{ {outputs} }} }}
 snapshots: {{ folder: {self.state}{snapshots} }}
 workers: {options.workers}
 emit_from: earliest
@@ -256,8 +256,8 @@ emit_from: earliest
     return RfmdMeasurement
 
 
-# What `rfmd init` adds, apart from the state in Kafka.
-INIT = "identity: {}\nvisitors: { keep: 30d }\nerasure: { within: 30d }\n"
+# What `rfmd init` adds, apart from the state in Kafka and the profiles.
+INIT = "identity: {}\nvisitors: { keep: 30d }\nerasure: { within: 30d }\nservices: [daemon]\n"
 
 # The peer's rules, and nothing else.
 TIERS = """preset: none

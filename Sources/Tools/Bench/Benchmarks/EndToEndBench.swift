@@ -47,7 +47,7 @@ struct EndToEndBench {
             return try awaitEnd(
                 of: BenchDaemon(
                     topic, as: name, isAdaptive: true, intakeShards: intakeShards,
-                    extraYAML: BenchDaemon.visitorSettings, emitFrom: emitFrom,
+                    extraYAML: BenchDaemon.initSettings, emitFrom: emitFrom, writesProfiles: true,
                     host: .init(instance: "bench", folder: name), broker))
         }
         var (direct, intake) = (RunStats(), RunStats())

@@ -128,7 +128,7 @@ final class FailoverBench {
     private func start(_ instance: String, folder: String) throws(TextFailure) -> BenchDaemon {
         try BenchDaemon(
             topic, isAdaptive: hasIntake, intakeShards: hasIntake ? FailoverBench.intakeShards : nil,
-            extraYAML: hasIntake ? BenchDaemon.visitorSettings : "", emitFrom: "first-start",
+            extraYAML: hasIntake ? BenchDaemon.initSettings : "", emitFrom: "first-start", writesProfiles: hasIntake,
             host: .init(instance: instance, folder: "\(topic)-\(folder)"), broker)
     }
 

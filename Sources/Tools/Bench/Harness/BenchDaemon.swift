@@ -7,8 +7,8 @@ import Worker
 
 final class BenchDaemon {
     static let partitions = 4
-    /// The settings of `rfmd init` that a direct input can have too.
-    static let visitorSettings = "visitors: { keep: 30d }\n"
+    /// The settings of `rfmd init` that a direct input can have too, apart from the profiles and the snapshots' copies.
+    static let initSettings = "visitors: { keep: 30d }\nservices: [daemon]\n"
     /// The settings with which `rfmd init` sends every record through the intake.
     static let intakeSettings = "identity: {}\nerasure: { within: 30d }\n"
 
@@ -134,7 +134,7 @@ final class BenchDaemon {
     private static func yaml(_ topic: String, _ name: String, _ profiles: Bool) -> String {
         let outputs = [
             "tier", "lifecycle", "warnings", "downgrades", "tags", "dead_letters", "journal", "versions", "events",
-            "intake", "identity", "requests", "relay", "erased", "profiles", "snapshots",
+            "intake", "identity", "requests", "relay", "erased", "profiles", "snapshots", "health",
         ]
         .map { "\($0): \(name).\($0)" }.joined(separator: ", ")
         return """
