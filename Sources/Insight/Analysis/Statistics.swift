@@ -69,8 +69,9 @@ extension Statistic {
     /// half of them. `>` would otherwise select nobody, as among the subscribers of one plan.
     private func threshold(_ percent: Decimal, _ sorted: [Int64]) -> Int64 {
         let value = sorted.percentile(percent)
+        guard value == sorted.last else { return value }
         let sharing = sorted.count { $0 == value }
-        guard value == sorted.last, sharing > 1, 2 * sharing <= sorted.count else { return value }
+        guard sharing > 1, 2 * sharing <= sorted.count else { return value }
         let one: Int64 = 1_000_000
         return value - (type == .number && sorted.allSatisfy { $0 % one == 0 } ? one : 1)
     }

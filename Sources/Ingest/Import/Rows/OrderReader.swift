@@ -158,8 +158,10 @@ final class OrderReader {
             remember(customerOf: row, values)
             readRefusals(row, values, order: nil)
         }
-        let invoice = [values.time?.timestamp, values.amount]
-        (repeatsRowAbove, invoiceAbove) = (columns.groupsByTotal && invoice == invoiceAbove, invoice)
+        if columns.groupsByTotal {
+            let invoice = [values.time?.timestamp, values.amount]
+            (repeatsRowAbove, invoiceAbove) = (invoice == invoiceAbove, invoice)
+        }
         let orderCount = ledger.orders.count
         let reason = row.exclusion ?? record(row, &values)
         if reason == nil, !values.isReturn, let amount = values.amount {
