@@ -21,11 +21,11 @@ markdown_extensions:
 nav:
   - Contents: README.md
   - Start:
+      - start/tutorial.md
+      - start/install.md
       - start/shop.md
       - start/explore.md
       - start/container.md
-      - start/tutorial.md
-      - start/install.md
   - Concepts:
       - concepts/for-marketers.md
       - concepts/for-engineers.md
