@@ -8,6 +8,10 @@ import Testing
 @testable import Config
 
 @Suite struct DocumentationTests {
+    private static let pagesOutsideTheManual = [
+        "README.md", "README.zh-CN.md", "CONTRIBUTING.md", "CHANGELOG.md", "Tests/README.md",
+    ]
+
     private func compile(_ rule: String) -> String? {
         var scope = RuleScope(
             halfLives: [7 * 86_400_000, 28 * 86_400_000], currencyExponent: 2,
@@ -108,9 +112,7 @@ import Testing
 
     @Test func everyRelativeLinkAndPictureExists() throws {
         var pictures: Set<String> = []
-        for path in try Repository.files("docs", suffixes: [".md"]) + [
-            "README.md", "README.zh-CN.md", "CONTRIBUTING.md",
-        ] {
+        for path in try Repository.files("docs", suffixes: [".md"]) + Self.pagesOutsideTheManual {
             let folder = Repository.root.appending(path: path).deletingLastPathComponent()
             for match in try Repository.text(path).matches(of: #/\]\(([\w./-]+)[#)]/#) {
                 let target = folder.appending(path: String(match.1))
@@ -122,8 +124,7 @@ import Testing
     }
 
     @Test func everyLinkToASectionFindsItsHeading() throws {
-        let pages =
-            try Repository.files("docs", suffixes: [".md"]) + ["README.md", "README.zh-CN.md", "CONTRIBUTING.md"]
+        let pages = try Repository.files("docs", suffixes: [".md"]) + Self.pagesOutsideTheManual
         var (anchors, links): (Set<String>, [(page: String, target: String)]) = ([], [])
         for path in pages {
             let page = Repository.root.appending(path: path).standardized
