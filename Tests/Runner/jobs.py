@@ -104,8 +104,11 @@ def shop_jobs() -> list[Job]:
         Job("Senders", "kafka-shop", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/senders.py"], needs="KAFKA_HOME"),
         Job("Tokens", "kafka-shop", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/tokens.py"], needs="KAFKA_HOME"),
         Job("BriefServedShop", "serve", Kind.SHOP, [*story, "--brief", "--serve"]),
-        Job("UpgradedKafkaShop", "upgrade", Kind.SHOP, [*story, "--upgrade"], needs="KAFKA_HOME"),
-        Job("UpgradedServedShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "--serve"]),
+        Job("UpgradedKafkaShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "0.7.0"], needs="KAFKA_HOME"),
+        Job("UpgradedServedShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "0.7.0", "--serve"]),
+        Job("UpgradedOlderKafkaShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "0.6.0"], needs="KAFKA_HOME"),
+        Job("UpgradedOlderServedShop", "upgrade", Kind.SHOP, [*story, "--upgrade", "0.6.0", "--serve"]),
+        Job("UpgradedPull", "upgrade", Kind.WAITS, [*story[:2], f"{ROOT}/Tests/Serve/scenarios.py", "upgraded_pull"]),
         Job("UpgradedInstances", "upgrade", Kind.SHOP, [*story[:2], f"{ROOT}/Tests/Serve/rolling_upgrade.py"],
             needs="KAFKA_HOME"),
     ]

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Iterator
 
 from confluent_kafka import admin
+from host import Host
 
 CLIENT_PROPERTIES = {
     "security.protocol": "sasl_plaintext", "sasl.mechanism": "PLAIN", "sasl.username": "rfmd", "sasl.password": "hush"}
@@ -29,6 +30,12 @@ logger.acls.level=INFO
 """
 
 
+def start_broker(host: Host, name: str = "broker") -> None:
+    (host.folder / "log.properties").write_text(LOG_PROPERTIES)
+    host.environment["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile=log.properties"
+    host.start_broker(name, BROKER_PROPERTIES.format_map(host.ports))
+
+
 def bindings(printed: str) -> Iterator[admin.AclBinding]:
     """Reads the commands as kafka-acls.sh does, which would start a JVM for each."""
     parser = argparse.ArgumentParser()
@@ -49,6 +56,24 @@ def bindings(printed: str) -> Iterator[admin.AclBinding]:
 def grant(administrator: admin.AdminClient, printed: str) -> None:
     for creation in administrator.create_acls(list(set(bindings(printed)))).values():
         creation.result()
+
+
+def revoke(administrator: admin.AdminClient, printed: str) -> None:
+    filters = [
+        admin.AclBindingFilter(
+            each.restype, each.name, each.resource_pattern_type, each.principal, each.host, each.operation, "allow")
+        for each in bindings(printed)]
+    for deletion in administrator.delete_acls(filters).values():
+        deletion.result()
+
+
+def denied_to_rfmd(host: Host) -> set[tuple[str, str]]:
+    """One request for a foreign topic shows that the broker logs what it denies."""
+    foreign = "DESCRIBE", "Topic:LITERAL:payroll"
+    client = admin.AdminClient(CLIENT_PROPERTIES | {"bootstrap.servers": host.address("sasl"), "log_level": 0})
+    assert client.list_topics("payroll").topics["payroll"].error
+    host.wait_for("a denial", lambda: foreign in denials(host.services["broker"].log))
+    return denials(host.services["broker"].log) - {foreign}
 
 
 def denials(log: str) -> set[tuple[str, str]]:

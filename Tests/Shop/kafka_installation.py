@@ -21,14 +21,13 @@ class KafkaInstallation(Installation):
         # The story outlasts several tokens.
         self.issuer.seconds = 120
         self.environment["KAFKA_OPTS"] = self.issuer.java_option
-        self.uses_tokens = True
 
     def open(self) -> None:
-        self.start_broker_with_tokens("broker")
+        self.start_secured_broker("broker")
         super().open()
         self.wait_for("the broker", self.topics.is_up)
 
-    def start_broker_with_tokens(self, name: str) -> None:
+    def start_secured_broker(self, name: str) -> None:
         self.start_broker(name, self.issuer.broker_overrides(self.ports, name))
 
     @property
@@ -37,10 +36,8 @@ class KafkaInstallation(Installation):
         return self.address(self.running_brokers[-1])
 
     def kafka_settings(self, kafka: dict) -> dict:
-        kafka = super().kafka_settings(kafka) | {"bootstrap": self.open_address}
-        if self.uses_tokens:
-            kafka["bootstrap"] = self.address(f"{self.running_brokers[-1]}-sasl")
-            kafka["properties"] |= self.issuer.client_properties
+        kafka = super().kafka_settings(kafka) | {"bootstrap": self.address(f"{self.running_brokers[-1]}-sasl")}
+        kafka["properties"] |= self.issuer.client_properties
         return kafka
 
     def processes(self, *names: str) -> list[str]:
@@ -55,7 +52,7 @@ class KafkaInstallation(Installation):
             self.spawn(name, f"rfmd {command} --config rfmd.yaml")
 
     def change_cluster(self, name: str, mirrors: bool) -> None:
-        self.start_broker_with_tokens(f"{name}-broker")
+        self.start_secured_broker(f"{name}-broker")
         self.running_brokers.append(f"{name}-broker")
         address, topics = self.open_address, self.inputs
         # Each topic's first record is left out, so that the offsets differ.

@@ -34,9 +34,7 @@ warnings: [{ name: overdue, when: "since_order > 20d" }]
 
 class ManagedShop(KafkaInstallation):
     def open(self) -> None:
-        (self.folder / "log.properties").write_text(acls.LOG_PROPERTIES)
-        self.environment["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -Dlog4j2.configurationFile=log.properties"
-        self.start_broker("broker", acls.BROKER_PROPERTIES.format_map(self.ports))
+        acls.start_broker(self)
         self.start_receivers()
         self.wait_for("the broker", self.topics.is_up)
         client = {"bootstrap.servers": self.address("broker"), "log_level": 0}
@@ -86,14 +84,7 @@ class ManagedShop(KafkaInstallation):
         self.producer.flush()
 
     def check_acls(self) -> None:
-        """The broker has denied rfmd nothing. One request for a foreign topic shows that it would have said so."""
-        def denials() -> set[tuple[str, str]]:
-            return acls.denials(self.services["broker"].log)
-
-        client = admin.AdminClient(acls.CLIENT_PROPERTIES | {"bootstrap.servers": self.address("sasl"), "log_level": 0})
-        assert client.list_topics("payroll").topics["payroll"].error
-        self.wait_for("a denial", denials)
-        assert denials() == {("DESCRIBE", "Topic:LITERAL:payroll")}, denials()
+        assert not (denied := acls.denied_to_rfmd(self)), denied
 
     def link(self, role: str) -> str:
         return re.search(r"http://\S+", self.run(f"rfmd cockpit link --role {role} --config rfmd.yaml"))[0]

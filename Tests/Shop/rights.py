@@ -49,12 +49,8 @@ def hear_from_strangers(site: Installation, shop: Shop, audit: Audit) -> None:
     audit.checks.append(silence_about_strangers)
 
 
-def answer_requests(site: Installation, shop: Shop) -> None:
-    """The audits after every later kill, recount and restore must still find the opt-out and the erasure."""
-    site.report.begin("An opt-out, a download and an erasure in the cockpit")
-    shop.note_refusal(person := trade.someone(shop), "opted out in the cockpit")
-    call(site, "opt-out", {"id": person.id})
-
+def hand_out_data(site: Installation, shop: Shop) -> None:
+    site.report.begin("A download in the cockpit")
     shop.log_in(person := trade.someone(shop), cookie := shop.browse())
     site.wait_for("the search to find the cookie's owner", lambda: search(site, cookie) == [person.id])
     data = call(site, "data?" + urllib.parse.urlencode({"id": person.id}))
@@ -62,5 +58,11 @@ def answer_requests(site: Installation, shop: Shop) -> None:
     if found != (len(person.sales()), person.email, True):
         site.report.add("download", [f"the data of {person.id} has the orders, the address and the cookie {found}"])
 
+
+def answer_requests(site: Installation, shop: Shop) -> None:
+    """The audits after every later kill, recount and restore must still find the opt-out and the erasure."""
+    site.report.begin("An opt-out and an erasure in the cockpit")
+    shop.note_refusal(person := trade.someone(shop), "opted out in the cockpit")
+    call(site, "opt-out", {"id": person.id})
     shop.note_erasure(person := trade.someone(shop), "erased in the cockpit")
     call(site, "erase", {"id": person.id})

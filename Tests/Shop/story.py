@@ -35,6 +35,7 @@ from audit import Audit
 from installation import ERP_EVENTS, Installation
 from kafka_broker import KAFKA_HOME
 from kafka_installation import KafkaInstallation
+from limited_installation import LimitedInstallation
 from processes import request
 from report import Report
 from served_installation import ServedInstallation
@@ -185,17 +186,19 @@ def change_and_repair(site: Installation, shop: Shop, audit: Audit, size: int) -
     repair_by_upload(site, shop, audit)
 
 
-def upgrade_and_restore(site: Installation, shop: Shop, audit: Audit, size: int, called: call_checks.Called) -> None:
+def upgrade_and_restore(
+    site: Installation, shop: Shop, audit: Audit, size: int, called: call_checks.Called, release: upgrade.Release,
+) -> None:
     """The old release makes the backup, and the new one restores it."""
     # This comes first, because a new destination that reads old actions holds its own for a minute.
     site.set_webhook("crm")
     delivered = crm.call(site, shop, audit, "delivered", 1)
     # The brief history has too few guests for the uploads and erasures that follow.
     trade.add_untouched_guests(shop, 10)
-    upgrade.add_users(site)
+    upgrade.add_users(site, release)
     upgrade.raise_alert(site, shop)
     site.settle()
-    audit.checks += [upgrade.access, upgrade.alert]
+    audit.checks += [upgrade.passwords(release), upgrade.tokens, upgrade.alert]
     repair_by_upload(site, shop, audit)
     disasters.back_up_and_trade_on(site, shop, audit, called)
     upgrade.add_spool(site, shop)
@@ -221,19 +224,23 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
         site.overrides["cockpit"] = {"editing": True}
         # Two shards are enough for a merge to cross from one to another.
         site.partitions = 2
-    if options.upgrade:
-        upgrade.install_old_release(site, audit)
-    else:
+    release = upgrade.RELEASES.get(options.upgrade)
+    if release:
+        upgrade.install_old_release(site, audit, release)
+    has_rights = release is None or release.has_rights
+    if has_rights:
         site.overrides["log"] = {"format": "json"}
         audit.checks.append(state_checks.json_logs)
         if not site.is_served:
             site.overrides.setdefault("cockpit", {})["rights"] = True
     site.open()
     go_live(site, shop, audit, size, options.brief)
-    if not options.upgrade:
+    if not release:
         read_topics_anew(site)
-        rights.answer_requests(site, shop)
+        rights.hand_out_data(site, shop)
         rights.hear_from_strangers(site, shop, audit)
+    if has_rights:
+        rights.answer_requests(site, shop)
         audit()
     edit_checks.allow_edits(site)
     if not options.brief:
@@ -250,8 +257,8 @@ def tell(site: Installation, options: argparse.Namespace) -> None:
     edit_checks.send_campaigns(site, shop, audit)
     call_checks.add_regulars(shop)
     search_checks.add_callers(site, shop, audit)
-    if options.upgrade:
-        upgrade_and_restore(site, shop, audit, size, second)
+    if release:
+        upgrade_and_restore(site, shop, audit, size, second, release)
         return
     if options.long:
         storm(site, shop)
@@ -276,17 +283,18 @@ def main() -> int:
     form = parser.add_mutually_exclusive_group()
     form.add_argument("--brief", action="store_true", help="few customers and one restore, without repairs or moves")
     form.add_argument("--long", action="store_true", help="ten times the customers, with more kills, and freezes")
-    form.add_argument("--upgrade", action="store_true", help="begin the brief form with 0.6.0, kill that, and upgrade")
+    form.add_argument("--upgrade", choices=upgrade.RELEASES, help="begin the brief form with this release, and kill it")
     parser.add_argument("--serve", action="store_true", help="use `rfmd serve`, and KAFKA_HOME only for a move there")
     parser.add_argument("--woocommerce", action="store_true", help="run the second form, which has three sources")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--patience", type=float, default=180, help="the seconds for which an audit awaits agreement")
     options = parser.parse_args()
-    options.brief |= options.upgrade
+    options.brief |= bool(options.upgrade)
     binary = pathlib.Path(os.environ["RFMD_BINARY"]).resolve()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="rfmd-shop-"))
     report = Report(folder)
-    installation = ServedInstallation if options.serve or not KAFKA_HOME else KafkaInstallation
+    on_kafka = LimitedInstallation if options.upgrade else KafkaInstallation
+    installation = ServedInstallation if options.serve or not KAFKA_HOME else on_kafka
     site = (WooInstallation if options.woocommerce else installation)(folder, binary, report)
     try:
         (woo_story.tell if options.woocommerce else tell)(site, options)

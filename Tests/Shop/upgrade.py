@@ -1,6 +1,7 @@
-"""Release 0.6.0 runs the shop and is killed at work. Today's rfmd must continue from its configuration and state."""
+"""An earlier release runs the shop and is killed at work. Today's rfmd must continue from its setup and state."""
 
 import contextlib
+import dataclasses
 import json
 import re
 import subprocess
@@ -15,30 +16,46 @@ from audit import Audit, Check
 from delivery_checks import taken
 from installation import Installation
 from ledger import Ledger, Order, Person
+from limited_installation import LimitedInstallation
 from processes import ROOT, request
 from shop import Shop
 from storm import trading
 
-# The Makefile builds this binary from the same commit.
-OLD_BINARY, OLD_PAGE = ROOT / ".build/released/rfmd-0.6.0", "d3f04dfe:docs/development/shops/shopify.md"
-# These ask what 0.6.0 cannot answer.
-NEW_CHECKS = [state_checks.sales]
+
+@dataclasses.dataclass(frozen=True)
+class Release:
+    number: str
+    # The Makefile builds the binary from the same commit.
+    commit: str
+    # These ask what the release cannot answer.
+    new_checks: list[Check]
+    # Each user's role, and the word with which `rfmd cockpit user` lists it.
+    users: dict[str, tuple[str, str]]
+    # Whether it has JSON logs, and opts out and erases in the cockpit.
+    has_rights: bool
+
+
+STAFF = {"bo": ("viewer", "look"), "mei": ("manager", "manage")}
+RELEASES = {each.number: each for each in [
+    Release("0.6.0", "d3f04dfe", [state_checks.sales], STAFF, has_rights=False),
+    Release("0.7.0", "bc0140c3", [], STAFF | {"ola": ("owner", "own")}, has_rights=True),
+]}
 SERVICES = ["receiver", "daemon", "cockpit", "sender"]
 RECEIVERS = ["erp", "crm", "klaviyo"]
-USERS, PASSWORD = {"bo": "viewer", "mei": "manager"}, "a long password"
+PASSWORD = "a long password"
 
 
-def install_old_release(site: Installation, audit: Audit) -> None:
+def install_old_release(site: Installation, audit: Audit, release: Release) -> None:
     """The shop follows that release's own page."""
-    if not OLD_BINARY.exists():
-        raise FileNotFoundError(f"{OLD_BINARY} is missing: run 'make released'")
-    site.install(OLD_BINARY)
+    binary = ROOT / f".build/released/rfmd-{release.number}"
+    if not binary.exists():
+        raise FileNotFoundError(f"{binary} is missing: run 'make released'")
+    site.install(binary)
     site.begins_with_old_release = True
-    # That release leaves OIDC to librdkafka, which lacks it on Debian 12.
-    site.uses_tokens = False
-    site.read_page(subprocess.check_output(["git", "-C", ROOT, "show", OLD_PAGE], text=True))
+    page = f"{release.commit}:docs/development/shops/shopify.md"
+    site.read_page(subprocess.check_output(["git", "-C", ROOT, "show", page], text=True))
     site.overrides["cockpit"] |= {"uploads": True, "alerts": True}
-    audit.skipped = NEW_CHECKS
+    audit.skipped = release.new_checks
 
 
 def samples(site: Installation, service: str, metric: str) -> dict[str, float]:
@@ -49,22 +66,30 @@ def samples(site: Installation, service: str, metric: str) -> dict[str, float]:
 # What the old release stores, beyond the usual story
 
 
-def add_users(site: Installation) -> None:
-    for name, role in USERS.items():
+def add_users(site: Installation, release: Release) -> None:
+    for name, (role, _) in release.users.items():
         site.run(f"echo {PASSWORD} | rfmd cockpit user {name} --role {role} --config rfmd.yaml")
 
 
-def access(site: Installation, _: Ledger) -> Iterator[str]:
-    """The users' passwords and the tokens work, and have their roles."""
+def passwords(release: Release) -> Check:
+    def users(site: Installation, _: Ledger) -> Iterator[str]:
+        """The users' passwords work, and they have their roles."""
+        headers = {"Origin": f"http://{site.address('cockpit')}", "Content-Type": "application/json"}
+        for name in release.users:
+            body = json.dumps({"name": name, "password": PASSWORD}).encode()
+            status, text = request(site.ports["cockpit"], "/v1/session", body, headers)
+            if status != 204:
+                yield f"{name} cannot sign in: {status} {text}"
+        listed = " ".join(site.execute("rfmd cockpit user --config rfmd.yaml")[1].split())
+        if " ".join(f"{name} {word}" for name, (_, word) in release.users.items()) not in listed:
+            yield f"the users are: {listed}"
+
+    return users
+
+
+def tokens(site: Installation, _: Ledger) -> Iterator[str]:
+    """The tokens work, and have their roles."""
     port = site.ports["cockpit"]
-    headers = {"Origin": f"http://{site.address('cockpit')}", "Content-Type": "application/json"}
-    for name in USERS:
-        status, text = request(port, "/v1/session", json.dumps({"name": name, "password": PASSWORD}).encode(), headers)
-        if status != 204:
-            yield f"{name} cannot sign in: {status} {text}"
-    users = " ".join(site.execute("rfmd cockpit user --config rfmd.yaml")[1].split())
-    if "bo look mei manage" not in users:
-        yield f"the users are: {users}"
     for name, can_manage in ("li", True), ("checkout", False):
         token = (site.folder / f"{name}.token").read_text().strip()
         status, text = request(port, "/v1/session", headers={"Authorization": f"Bearer {token}"})
@@ -136,6 +161,29 @@ def setup_from_now(site: Installation) -> Check:
     return same_setup
 
 
+def interfaces_from_now(site: Installation) -> Check:
+    """Returns a check that no metric goes, no problem comes, and the export of people to contact keeps its columns."""
+
+    def metrics() -> set[str]:
+        texts = (request(site.ports[service], "/metrics")[1] for service in SERVICES)
+        return {name for text in texts for name in re.findall(r"(?m)^# TYPE (.+)", text)}
+
+    def problems() -> set[str]:
+        return {each["kind"] for each in json.loads(site.cockpit("/v1/operations")).get("problems", [])}
+
+    def columns() -> str:
+        return site.cockpit("/v1/customers.csv?contactable=1").splitlines()[0]
+
+    def same_interfaces(*_: object) -> Iterator[str]:
+        yield from (f"the metric {name} is gone" for name in old_metrics - metrics())
+        yield from (f"the problem {kind} is new" for kind in problems() - old_problems)
+        if (found := columns()) != old_columns:
+            yield f"the export has the columns {found}, and had {old_columns}"
+
+    old_metrics, old_problems, old_columns = metrics(), problems(), columns()
+    return same_interfaces
+
+
 def no_repeats_from_now(site: Installation) -> Check:
     """The destinations are down during the kill, so the sender is in no doubt about what they have accepted."""
     lengths = {name: len(site.received(name)) for name in RECEIVERS}
@@ -158,6 +206,14 @@ def filled_spool(site: Installation) -> Iterator[None]:
         yield
 
 
+def remove_snapshots(site: Installation) -> None:
+    """Only the old release's copies in Kafka can then bring the customers back. The folder's other notes stay."""
+    files = list(site.path("snapshots", "folder").rglob("*.snapshot"))
+    assert files, "the old release has written no snapshot"
+    for file in files:
+        file.unlink()
+
+
 def kill_and_replace(site: Installation, shop: Shop) -> None:
     """The shop trades throughout, and the vendors repeat the webhooks that get no response."""
     services = [site.services[name] for name in site.processes(*SERVICES)]
@@ -171,6 +227,8 @@ def kill_and_replace(site: Installation, shop: Shop) -> None:
             for service in services:
                 service.require_running()
                 service.crash()
+        if site.settings["snapshots"].get("in_kafka"):
+            remove_snapshots(site)
         site.install(site.binary)
         for service in services:
             service.start()
@@ -183,6 +241,7 @@ def upgrade(site: Installation, shop: Shop, audit: Audit, delivered: list[Person
     """At the kill, the CRM has one campaign's action. Another's actions are queued, and a third is only scheduled."""
     site.report.begin("Fill the queues")
     crm.expect(shop, audit, crm.DUE, delivered)
+    same_interfaces = interfaces_from_now(site)
     for name in RECEIVERS:
         site.set_webhook(name, faults=["fail"])
     queued = crm.call(site, shop, audit, "queued", 3, pounds=2)
@@ -190,11 +249,12 @@ def upgrade(site: Installation, shop: Shop, audit: Audit, delivered: list[Person
     audit.checks.append(setup_from_now(site))
     no_repeats = no_repeats_from_now(site)
 
-    kill_and_replace(site, shop)
-    site.report.begin("Go on with the new release")
-    audit.skipped = []
-    trade.orders(shop, 20)
-    audit()
-    crm.expect(shop, audit, crm.DUE, queued + scheduled)
-    crm.order_and_merge(shop, audit, delivered[0])
-    audit.only(no_repeats)
+    with site.printed_acls() if isinstance(site, LimitedInstallation) else contextlib.nullcontext():
+        kill_and_replace(site, shop)
+        site.report.begin("Go on with the new release")
+        audit.skipped = []
+        trade.orders(shop, 20)
+        audit()
+        crm.expect(shop, audit, crm.DUE, queued + scheduled)
+        crm.order_and_merge(shop, audit, delivered[0])
+        audit.only(no_repeats, same_interfaces)
