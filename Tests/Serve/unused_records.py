@@ -49,7 +49,7 @@ def recount_what_matched_no_event(shop: Shop, is_direct: bool) -> None:
     read(shop, FOREIGN[99:])
     await_health(shop, WITHOUT_EVENTS, "'shop.events' gave no event", "rfmd recount --keep-orders")
     shop.rfmd("status --check", status=1)
-    shop.await_log("code=intake_no_events")
+    shop.await_log("code=intake_no_events topic=shop.events records=100")
     shop.stop()
     start(shop, is_direct)
     await_health(shop, WITHOUT_EVENTS)

@@ -62,7 +62,9 @@ final class InputWatch: Sendable {
         let known = logged.withLock { exchange(&$0, with: problems) }
         for problem in problems where !known.contains(problem) {
             let code: LogCode = problem.kind == .changesUnannounced ? .changesUnannounced : .intakeNoEvents
-            logger.log(.warning, code, problem.text, [("remedy", problem.remedy)], id: problem.text)
+            let records = code == .intakeNoEvents ? [("records", String(UnusedRecords.limit))] : []
+            let fields = [("topic", problem.subject ?? "")] + records + [("remedy", problem.remedy)]
+            logger.log(.warning, code, problem.text, fields, id: problem.text)
         }
     }
 }
