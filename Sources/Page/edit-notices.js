@@ -4,7 +4,7 @@ import { h, t, caution } from './ui.js';
 import { openDialog } from './dialog.js';
 import { differs, objectName } from './difference.js';
 import { apply, editButton, review } from './edits.js';
-import { knownReason } from './refusals.js';
+import { causeText } from './refusals.js';
 
 /**
  * @typedef {import('./edits.js').Edit} Edit
@@ -44,7 +44,7 @@ function unusableNotice(edits, change) {
   const changes = [{ kind, name, definition: definitionInForce(edits, change) }];
   const draft = { revision: edits.revision, file: edits.file, changes };
   const discard = editButton(t('edit.discard'), 'text', () => review(draft, { title: t('edit.discard') }));
-  const reason = knownReason(change.problem) ?? change.problem;
+  const reason = causeText(change.cause) ?? change.problem;
   return caution(h('span', {}, t('edit.unusable', { name: objectName({ kind, name }), x: reason }), ' ', discard));
 }
 

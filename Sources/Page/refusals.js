@@ -1,34 +1,10 @@
 // Explains the server's refusals in the user's language, with advice that a manager can follow.
 import { t, translation } from './ui.js';
 
-// The validator's messages have no codes, so they are recognised by their wording. The first match applies, and
-// its groups fill the catalog's text. Tests/DaemonTests/RefusalTests.swift reads this list and provokes each one.
-const PHRASES = {
-  stale: /reload the page/,
-  later: /undo that first/,
-  file: /restore the file first/,
-  unloaded: /has not loaded the file's change to '(?<name>[^']+)'/,
-  unchanged: /would change nothing|already paused/,
-  number: /the number (has too many digits|is too large)/,
-  whole: /a duration must be a whole number/,
-  window: /(?:longer than the|kept for|from 1d to) (?<n>\d+)/,
-  count: /at most \d+ (campaigns )?are allowed|too many segments/,
-  size: /: shorten|a rule of 1 to/,
-  consent: /'(?<name>[^']+)' may need a different consent/,
-  destination: /(?:no|unknown) destination (?:named )?'(?<name>[^']+)'/,
-  code: /the body of '(?<name>[^']+)' needs with\.code:/,
-  missing: /(?:there is no|unknown) (?:ladder|rung|warning|tag|feature|attribute|dimension|action) '(?<name>[^']+)'/,
-  nobody: /would have no recipients/,
-  model: /needs a fit/,
-  unconfirmed: /is not confirmed yet/,
-};
 const STATUSES = { 401: 'session', 403: 'role', 404: 'stale', 413: 'size' };
 
-/** @type {(message: string) => ?string} */
-export function knownReason(message) {
-  const key = Object.keys(PHRASES).find(key => PHRASES[key].test(message));
-  return key ? t(`refusal.${key}`, message.match(PHRASES[key]).groups) : null;
-}
+/** @type {(cause?: {kind: string, name?: string, max_days?: number}) => ?string} Null if the server names no cause. */
+export const causeText = cause => (cause ? t(`refusal.${cause.kind}`, { name: cause.name, n: `${cause.max_days}` }) : null);
 
 /** @type {(problem?: Object) => ?string} The remedy, if the server refused the Host or Origin header. */
 export const addressAdvice = problem => (problem?.refused_header ? t(`refusal.${problem.refused_header}`) : null);
@@ -44,9 +20,9 @@ export function explained({ status, problem, message, isPassing }, quotesServer 
   const quotation = t('aside', { x: problem.field ? `${problem.field}: ${message}` : message }),
     general = key => t(key) + (quotesServer ? quotation : '');
   // In a rule's text, the server's suggestion for a misspelt name says the most.
-  if (problem.offset !== undefined && PHRASES.missing.test(message)) return general('rule.refused');
+  if (problem.offset !== undefined && problem.cause?.kind === 'missing') return general('rule.refused');
   const kind = STATUSES[status] ?? (isPassing ? 'busy' : 'value');
-  return knownReason(`${problem.title}: ${message}`) ?? general(`refusal.${kind}`);
+  return causeText(problem.cause) ?? general(`refusal.${kind}`);
 }
 
 /** @type {(author: string) => string} The server puts the way of access in parentheses if the user has no name. */

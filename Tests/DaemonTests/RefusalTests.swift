@@ -1,4 +1,4 @@
-// Provokes each refusal that the page translates. The page recognises them by their wording.
+// Provokes each refusal that the page translates, and checks the cause by which the page recognises it.
 import Analysis
 import Codec
 import Foundation
@@ -16,22 +16,22 @@ import Testing
 #if SLOW_TESTS
 @Suite final class RefusalTests {
     private let shop: EditedShop
-    private let phrases: [(key: Substring, pattern: Regex<AnyRegexOutput>)]
-    private var provoked: Set<Substring> = []
+    private var provoked: Set<String> = []
 
-    init() throws {
-        shop = try EditedShop()
-        phrases = try Repository.text("Sources/Page/refusals.js").split(separator: "\n")
-            .compactMap { $0.wholeMatch(of: #/  (\w+): /(.+)/,/#) }.map { ($0.1, try Regex(String($0.2))) }
-    }
+    init() throws { shop = try EditedShop() }
 
     /// `value` is what the page puts into its own text.
-    private func expect(_ key: Substring, _ value: Substring? = nil, in problem: [String: Any]) {
-        let message = "\(problem["title"] ?? ""): \(problem["detail"] ?? "")"
-        let phrase = phrases.first { message.contains($0.pattern) }
-        let group = phrase.flatMap { message.firstMatch(of: $0.pattern) }?.output.first { $0.name != nil }
-        #expect(phrase?.key == key && group?.substring == value, "\(message)")
-        provoked.insert(key)
+    private func expect(_ kind: String, _ value: String? = nil, in problem: [String: Any]) {
+        let cause = problem["cause"] as? [String: Any] ?? [:]
+        let foundValue = (cause["name"] ?? cause["max_days"]).map { "\($0)" }
+        #expect(cause["kind"] as? String == kind && foundValue == value, "\(problem)")
+        provoked.insert(kind)
+    }
+
+    /// Returns the value at this path in one of the repository's JSON files.
+    private func json(_ file: String, at path: String...) throws -> Any? {
+        let root = try JSONSerialization.jsonObject(with: Data(try Repository.text(file).utf8))
+        return path.reduce(Optional(root)) { ($0 as? [String: Any])?[$1] }
     }
 
     @discardableResult
@@ -58,7 +58,12 @@ import Testing
         try refuseSegments()
         try refuseSending()
         try refuseUnloadedFile()
-        #expect(provoked == Set(phrases.map(\.key)))
+        let documented = try json(
+            "Sources/Insight/Cockpit/openapi.json",
+            at: "components", "schemas", "RefusalCause", "properties", "kind", "enum")
+        #expect(provoked == Set(documented as? [String] ?? []))
+        let catalogue = try json("Sources/Page/en.json") as? [String: Any] ?? [:]
+        #expect(provoked.filter { catalogue["refusal.\($0)"] == nil } == [])
     }
 
     private func refuseRules() throws {

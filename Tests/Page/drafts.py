@@ -65,7 +65,8 @@ def read(text: str, **where: str) -> Rule:
     try:
         return Rule(text, LADDERS)
     except Problem as problem:
-        raise Refused(422, "a rule cannot be read", detail=str(problem), offset=problem.offset, **where) from problem
+        members = {"detail": str(problem), "offset": problem.offset, **problem.members, **where}
+        raise Refused(422, "a rule cannot be read", **members) from problem
 
 
 def stands(customer: Customer, rungs: list[tuple[str, Rule | None]]) -> str:

@@ -34,6 +34,7 @@ class Problem(Exception):
     def __init__(self, rule: str, at: int, detail: str) -> None:
         super().__init__(detail)
         self.offset = len(rule[:at].encode())
+        self.members: dict[str, object] = {}
 
 
 class Node(typing.NamedTuple):
@@ -208,7 +209,9 @@ class Rule:
             return Node(start, end, PLAIN.get(name, "text"), lambda s: s.feature(name, None), True)
         if name not in WINDOWED and name != "warned":
             known = ", ".join([*WINDOWED, *PLAIN, *self.texts])
-            raise self.problem(f"there is no feature '{name}'; there are {known}")
+            problem = self.problem(f"there is no feature '{name}'; there are {known}")
+            problem.members["cause"] = {"kind": "missing", "name": name}
+            raise problem
         self.at += 1
         inside = self.tokens[self.at + 1] if self.take("(") and self.at < len(self.tokens) - 1 else None
         if not inside or inside.group(5) != ")":

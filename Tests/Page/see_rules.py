@@ -59,6 +59,17 @@ def see_a_fault_below_its_field(place: Place) -> None:
         visit.quiet(isRefused=True)
 
 
+def own_a_refusal_is_worded_by_its_cause(place: Place) -> None:
+    """The server's own words play no part."""
+    refusal = {"title": "no", "detail": "reworded", "ladder": "tier", "rung": "lost", "offset": 0}
+    refusal["cause"] = {"kind": "window", "max_days": 400}
+    with Visit(place) as visit:
+        visit.page.route("**/v1/rules/preview*", lambda route: route.fulfill(status=422, json=refusal))
+        visit.open("rules?" + urllib.parse.urlencode({"edit": "tier", "rung.tier.lost": "orders(700d) == 0"}))
+        expect_text(visit, "main", "A period must be a whole number of days, from 1 to 400.")
+        visit.quiet(isRefused=True)
+
+
 def own_the_configuration_of_a_draft(place: Place) -> None:
     """It can be copied, also where a browser keeps the clipboard to itself."""
     with Visit(place) as visit:

@@ -31,7 +31,12 @@ def rule_of(query: Query, parameter: str, isValue: bool = False) -> Rule | None:
         return Rule(text, LADDERS, isValue) if text else None
     except Problem as problem:
         raise Refused(
-            422, "the rule cannot be read", parameter=parameter, offset=problem.offset, detail=str(problem)
+            422,
+            "the rule cannot be read",
+            parameter=parameter,
+            offset=problem.offset,
+            detail=str(problem),
+            **problem.members,
         ) from problem
 
 

@@ -14,8 +14,8 @@ func problem(_ rule: String) -> RuleProblem? {
 func expectProblem(_ marked: String, _ message: String, sourceLocation: SourceLocation = #_sourceLocation) {
     let offset = Array(marked.utf8).firstRange(of: Array("§".utf8))?.lowerBound
     let found = problem(marked.replacing("§", with: ""))
-    #expect(
-        found == offset.map { RuleProblem(offset: $0, message: message) }, "\(marked)", sourceLocation: sourceLocation)
+    #expect(found?.offset == offset, "\(marked)", sourceLocation: sourceLocation)
+    #expect(found?.message == offset.map { _ in message }, "\(marked)", sourceLocation: sourceLocation)
 }
 
 @Suite struct ParserTests {

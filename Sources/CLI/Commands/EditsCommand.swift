@@ -97,7 +97,7 @@ enum EditsCommand {
             return
                 "\(edit.object.kind) \(edit.object.name) (revision \(revision.number), \(title(ofAuthor: revision.author)), \(CivilTime.text(revision.time))): \(state)"
         }
-        lines += outcome.skipped.sorted { $0.key < $1.key }.map { "revision \($0): left out: \($1)" }
+        lines += outcome.skipped.sorted { $0.key < $1.key }.map { "revision \($0): left out: \($1.text)" }
         // YAML would end a comment at any of Unicode's line breaks, and rejects unprintable characters.
         return lines.isEmpty
             ? [] : ["Edits from the cockpit:"] + lines.map { "  " + SourceText.sanitised($0, maxLength: 1_000) }

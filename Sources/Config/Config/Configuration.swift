@@ -176,7 +176,8 @@ package struct Configuration: Sendable {
             guard let text else { return }
             do throws(Query.Problem) { _ = try Query(source(text.value), against: rules) } catch {
                 problems.add(
-                    text.location(atByte: error.problem.offset, of: text.value), text.key, error.problem.message)
+                    text.location(atByte: error.problem.offset, of: text.value), text.key, error.problem.message,
+                    cause: error.problem.cause)
             }
         }
         check(cockpit.followUp) { .init(condition: $0) }

@@ -81,7 +81,8 @@ extension Settings {
         for (name, allowed) in zip(destinations, allowed) where !allowed.contains(consent ?? usual) {
             problems.add(
                 at: name,
-                "'\(name.value)' may need a different consent: choose another destination, or add a campaign with this 'to' and its 'consent' under 'playbooks' in the configuration file"
+                "'\(name.value)' may need a different consent: choose another destination, or add a campaign with this 'to' and its 'consent' under 'playbooks' in the configuration file",
+                cause: .unknownConsent(destination: name.value)
             )
         }
         if let chosen = edited.consent, chosen.value != consent ?? usual {

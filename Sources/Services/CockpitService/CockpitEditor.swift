@@ -101,7 +101,7 @@ extension LiveConfiguration: RuleFile {
 
     package func applying(_ draft: [Edit], after edits: [Edit]) throws(InvalidEdit) -> any EditedRules {
         do { return try file.applying(draft, after: edits) } catch {
-            throw InvalidEdit(field: error.field, reason: error.reason)
+            throw InvalidEdit(field: error.field, reason: error.reason, cause: error.cause)
         }
     }
 }
@@ -111,8 +111,9 @@ extension EditedConfiguration: EditedRules {
     package var definitions: RuleFile.Definitions { configuration.definitions }
     package var playbookLabels: [String: String] { configuration.playbookLabels }
 
-    package func problem(with object: Edit.Object) -> String? {
-        if case .unusable(let problem)? = states[object] { problem.description } else { nil }
+    package func problem(with object: Edit.Object) -> Objection? {
+        guard case .unusable(let problem)? = states[object] else { return nil }
+        return Objection(problem.description, cause: problem.cause)
     }
 
     package func destinationsSeeingHoldout(of playbook: String) -> [String] {

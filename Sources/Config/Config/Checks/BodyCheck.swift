@@ -103,7 +103,8 @@ struct BodyCheck {
                 problems.add(
                     at: destination,
                     "the body of '\(name)' needs \(field.name): set it for \(isParameter ? "each arm" : "the playbook"), "
-                        + "or give the field a fallback")
+                        + "or give the field a fallback",
+                    cause: field.path == ["with", "code"] ? .missingCode(destination: name) : nil)
             }
         }
     }

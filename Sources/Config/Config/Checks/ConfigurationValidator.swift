@@ -182,7 +182,8 @@ struct ConfigurationValidator {
         if settings.tags.count > Limits.tags, let last = settings.tags.last {
             problems.add(
                 at: last.name,
-                "there are \(settings.tags.count) tags, including the preset's; at most \(Limits.tags) are allowed")
+                "there are \(settings.tags.count) tags, including the preset's; at most \(Limits.tags) are allowed",
+                cause: .tooMany)
         }
         // If every ladder comes from a preset, report the problem at the `preset` key.
         if ladderCount > Limits.ladders,
@@ -190,17 +191,20 @@ struct ConfigurationValidator {
         {
             problems.add(
                 at: last,
-                "there are \(ladderCount) ladders, including the preset's; at most \(Limits.ladders) are allowed")
+                "there are \(ladderCount) ladders, including the preset's; at most \(Limits.ladders) are allowed",
+                cause: .tooMany)
         }
         if warningCount > Limits.warnings, let last = settings.warnings.last {
             problems.add(
                 at: last.name,
-                "there are \(warningCount) warnings, including the preset's; at most \(Limits.warnings) are allowed")
+                "there are \(warningCount) warnings, including the preset's; at most \(Limits.warnings) are allowed",
+                cause: .tooMany)
         }
         for ladder in settings.ladders where ladder.rungs.count > Limits.rungsPerLadder {
             problems.add(
                 at: ladder.name,
-                "the ladder has \(ladder.rungs.count) rungs; at most \(Limits.rungsPerLadder) are allowed")
+                "the ladder has \(ladder.rungs.count) rungs; at most \(Limits.rungsPerLadder) are allowed",
+                cause: .tooMany)
         }
     }
 
@@ -253,9 +257,9 @@ struct ConfigurationValidator {
         let advice =
             ". This rule belongs to a preset. Either provide what it uses, or replace the \(owner) with your own of "
             + "the same name; 'rfmd presets NAME' prints a preset to copy from"
-        add(
+        problems.add(
             when.location(atByte: problem.offset, of: when.value), when.key,
-            problem.message + (when.location.file <= 0 ? "" : advice))
+            problem.message + (when.location.file <= 0 ? "" : advice), cause: problem.cause)
     }
 
     func emitFrom(_ settings: Settings) -> Int64? {

@@ -108,13 +108,18 @@ struct DestinationCheck {
 
     private func add(_ text: Located<String>, _ message: String) { problems.add(at: text, message) }
 
-    /// Reports each value that is not in `known`. Returns true if all values are known.
-    private func check(_ values: [Located<String>]?, are what: String, among known: [String]) -> Bool {
+    /// Reports each value that is not in `known`. Returns true if all values are known. `areDefined` says that
+    /// the rules define these names, so that an edit can take one away.
+    private func check(_ values: [Located<String>]?, are what: String, among known: [String], areDefined: Bool = false)
+        -> Bool
+    {
         let unknown = (values ?? []).filter { !known.contains($0.value) }
         var seen: Set<String> = []
         let list = known.isEmpty ? "none" : known.filter { seen.insert($0).inserted }.joined(separator: ", ")
         for text in unknown {
-            add(text, "unknown \(what) '\(text.value)'\(Spelling.hint(text.value, among: known)); known: \(list)")
+            problems.add(
+                at: text, "unknown \(what) '\(text.value)'\(Spelling.hint(text.value, among: known)); known: \(list)",
+                cause: areDefined ? .unknownName(text.value) : nil)
         }
         return unknown.isEmpty
     }
@@ -160,10 +165,10 @@ struct DestinationCheck {
             let values = destination.filters[filter]
             return switch filter {
             case .types: check(values, are: "event type", among: types)
-            case .ladders: check(values, are: "ladder", among: ladderNames)
-            case .rungs, .from, .to: check(values, are: "rung", among: rungs)
-            case .warnings: check(values, are: "warning", among: settings.warnings.map(\.name.value))
-            case .tags: check(values, are: "tag", among: tagNames)
+            case .ladders: check(values, are: "ladder", among: ladderNames, areDefined: true)
+            case .rungs, .from, .to: check(values, are: "rung", among: rungs, areDefined: true)
+            case .warnings: check(values, are: "warning", among: settings.warnings.map(\.name.value), areDefined: true)
+            case .tags: check(values, are: "tag", among: tagNames, areDefined: true)
             case .causes: check(values, are: "cause", among: ["event", "deadline", "version", "merge"])
             }
         }

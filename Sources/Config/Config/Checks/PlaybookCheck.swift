@@ -13,7 +13,7 @@ struct PlaybookCheck {
 
     func run() {
         let consents = settings.schema.attributes.filter { $0.type == .consent }.map(\.name)
-        check(settings.contact.consent, is: "consent", among: consents)
+        check(settings.contact.consent, is: "consent", among: consents, cause: { _ in nil })
         if consents.isEmpty {
             let advice = "declare one, for example attributes: { marketing: consent }"
             if let location = settings.contact.requiresConsent {
@@ -28,12 +28,14 @@ struct PlaybookCheck {
         if let location = settings.contact.waitsForOrders { checkOrdersAreWatched(location) }
         for playbook in settings.playbooks {
             if let trigger = playbook.trigger { check(trigger) }
-            check(playbook.consent, is: "consent", among: consents)
+            check(playbook.consent, is: "consent", among: consents, cause: { _ in nil })
             check(playbook.favourite, is: "dimension", among: settings.schema.dimensions)
             // Several arms can inherit the same destination (`to`), so check it only once.
             var keys: Set<String> = []
             for name in playbook.arms.compactMap(\.action.destination) where keys.insert(name.key).inserted {
-                check(name, is: "destination", among: settings.destinations.map(\.name.value))
+                check(
+                    name, is: "destination", among: settings.destinations.map(\.name.value),
+                    cause: RefusalCause.unknownDestination)
                 if settings.destinations.contains(where: { $0.name.value == name.value && $0.kind == .postgres }) {
                     problems.add(at: name, "a table cannot receive actions: name another destination")
                 }
@@ -80,11 +82,15 @@ struct PlaybookCheck {
         }
     }
 
-    private func check(_ name: Located<String>?, is noun: String, among known: [String]) {
+    private func check(
+        _ name: Located<String>?, is noun: String, among known: [String],
+        cause: (String) -> RefusalCause? = RefusalCause.unknownName
+    ) {
         guard let name, !known.contains(name.value) else { return }
         let others = known.isEmpty ? "the configuration has none" : "known: \(known.joined(separator: ", "))"
         problems.add(
             at: name,
-            "there is no \(noun) '\(name.value)'\(Spelling.hint(name.value, among: known)); \(others)")
+            "there is no \(noun) '\(name.value)'\(Spelling.hint(name.value, among: known)); \(others)",
+            cause: cause(name.value))
     }
 }

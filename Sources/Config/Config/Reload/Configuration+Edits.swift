@@ -9,6 +9,7 @@ package struct EditProblem: Error, Equatable, Sendable, CustomStringConvertible 
     /// A key of an edit, such as `ladders.tier.rungs[0].when`, or a key of the file that the edit would break.
     package var field: String
     package var reason: String
+    package var cause: RefusalCause?
 
     package var description: String { "\(field): \(reason)" }
 }
@@ -143,7 +144,8 @@ extension Configuration {
         }
         for edit in draft {
             if result.states[edit.object] == .overridden {
-                throw EditProblem(field: edit.key, reason: "the configuration file has changed it: reload the page")
+                throw EditProblem(
+                    field: edit.key, reason: "the configuration file has changed it: reload the page", cause: .stale)
             }
             let playbooks = result.configuration.settings.names(in: .playbooks)
             if edit.object.kind == .pause, edit.text != nil, !playbooks.contains(edit.object.name) {
@@ -161,13 +163,17 @@ extension Configuration {
         // Removals come first, because they make room.
         for edit in edits.filter({ $0.text == nil }) + edits.filter({ $0.text != nil }) {
             guard let section = edit.object.kind.section else { continue }
-            func refusal(_ reason: String) -> [EditProblem] { [EditProblem(field: edit.key, reason: reason)] }
+            func refusal(_ reason: String, cause: RefusalCause? = nil) -> [EditProblem] {
+                [EditProblem(field: edit.key, reason: reason, cause: cause)]
+            }
             // The rules version must still fit in one Kafka record.
             bytes += edit.text?.utf8.count ?? 0
             if bytes > Revision.maxBytes {
                 return (
                     self,
-                    refusal("all edits together exceed \(ByteSize.text(Revision.maxBytes)): shorten or remove some")
+                    refusal(
+                        "all edits together exceed \(ByteSize.text(Revision.maxBytes)): shorten or remove some",
+                        cause: .invalidSize)
                 )
             }
             if section == .ladders, edit.text != nil, !editableLadders.contains(edit.object.name) {
@@ -183,12 +189,16 @@ extension Configuration {
             }
             edited.settings.define(edit.object.name, in: section, as: edit.text, problems)
             if edited.settings.playbooks.count > Limits.playbooks {
-                return (self, refusal("at most \(Limits.playbooks) campaigns are allowed: remove one first"))
+                return (
+                    self,
+                    refusal("at most \(Limits.playbooks) campaigns are allowed: remove one first", cause: .tooMany)
+                )
             }
         }
         if problems.list.isEmpty { edited.recompile(problems) }
         return (
-            problems.list.isEmpty ? edited : self, problems.list.map { EditProblem(field: $0.key, reason: $0.message) }
+            problems.list.isEmpty ? edited : self,
+            problems.list.map { EditProblem(field: $0.key, reason: $0.message, cause: $0.cause) }
         )
     }
 }

@@ -1,5 +1,6 @@
 // Keeps a loaded configuration file together with its edited forms.
 import Codec
+import Model
 import Synchronization
 import Worker
 
@@ -36,7 +37,7 @@ package final class LiveConfiguration: Sendable {
             return Edited(configuration: file, compiled: file.compiled)
         }
         let result = edited(outcome.edits)
-        var problems = outcome.skipped.map { "revision \($0): \($1)" }
+        var problems = outcome.skipped.map { "revision \($0): \($1.text)" }
         for case (let object, .unusable(let problem)) in result.states {
             problems.append("\(object.kind) '\(object.name)': \(problem)")
         }

@@ -25,15 +25,22 @@ package final class Problems {
     }
 
     package func add(_ location: FileLocation, _ key: String, _ message: String) {
+        add(location, key, message, cause: nil)
+    }
+
+    package func add(_ location: FileLocation, _ key: String, _ message: String, cause: RefusalCause?) {
         let (name, source) = files[files.indices.contains(location.file) ? location.file : 0]
         // For a truncated file, libyaml reports the line after the last one, which has no text to show.
         let location = source.clamped(location)
-        list.append(
-            SettingsProblem(
-                file: name, location: location, key: key, message: message, snippet: source.snippet(location)))
+        var problem = SettingsProblem(
+            file: name, location: location, key: key, message: message, snippet: source.snippet(location))
+        problem.cause = cause
+        list.append(problem)
     }
 
-    package func add<Value>(at value: Located<Value>, _ message: String) { add(value.location, value.key, message) }
+    package func add<Value>(at value: Located<Value>, _ message: String, cause: RefusalCause? = nil) {
+        add(value.location, value.key, message, cause: cause)
+    }
 
     /// Adds a problem that concerns the whole file.
     func add(_ message: String) {

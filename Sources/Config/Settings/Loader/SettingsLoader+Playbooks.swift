@@ -14,7 +14,7 @@ extension SettingsLoader {
         if items.count > Limits.playbooks {
             problems.add(
                 items[Limits.playbooks].location, "playbooks",
-                "there are \(items.count) campaigns; at most \(Limits.playbooks) are allowed")
+                "there are \(items.count) campaigns; at most \(Limits.playbooks) are allowed", cause: .tooMany)
         }
         var names: Set<String> = []
         return items.enumerated().compactMap { index, item in
@@ -112,7 +112,7 @@ extension SettingsLoader {
         if items.count > Limits.arms {
             problems.add(
                 items[Limits.arms].location, key,
-                "there are \(items.count) variants; at most \(Limits.arms) are allowed")
+                "there are \(items.count) variants; at most \(Limits.arms) are allowed", cause: .tooMany)
         }
         var names: Set<String> = []
         return items.enumerated().compactMap { index, item in

@@ -1,4 +1,5 @@
 // Configuration problems and the file locations that they point to.
+import Model
 
 /// A location in a file. Lines and columns start at 1.
 package struct FileLocation: Hashable, Sendable {
@@ -48,6 +49,7 @@ package struct SettingsProblem: Error, Equatable, Sendable {
     package var message: String
     /// The offending line of the file, with a caret below it.
     package var snippet: String?
+    package var cause: RefusalCause?
 
     package init(file: String, location: FileLocation?, key: String, message: String, snippet: String? = nil) {
         self.file = file

@@ -66,7 +66,8 @@ extension Parser {
             guard rest == 0, (1...Limits.actionDays).contains(days) else {
                 throw RuleProblem(
                     offset: token.offset,
-                    message: "a click window must be a whole number of days, from 1d to \(Limits.actionDays)d")
+                    message: "a click window must be a whole number of days, from 1d to \(Limits.actionDays)d",
+                    cause: .invalidWindow(maxDays: Int(Limits.actionDays)))
             }
             try advance()
             guard try consume(","), case .text(let name) = token.kind else { throw misuse }
@@ -263,7 +264,9 @@ extension Parser {
     {
         if let index = names.firstIndex(of: name) { return index }
         let hint = suggestion(for: name, among: names) ?? "declare it under '\(noun)s' in the configuration."
-        throw RuleProblem(offset: offset, message: "unknown \(noun) '\(name)'; \(hint) Known \(noun)s: \(list(names))")
+        throw RuleProblem(
+            offset: offset, message: "unknown \(noun) '\(name)'; \(hint) Known \(noun)s: \(list(names))",
+            cause: .unknownName(name))
     }
 }
 

@@ -30,14 +30,16 @@ extension Parser {
         let maxDigits = Limits.literalDigits
         guard let decimal = try? Decimal(digits), decimal.scale <= maxDigits, decimal.scale >= -maxDigits else {
             throw RuleProblem(
-                offset: offset, message: "the number has too many digits: at most \(maxDigits) are allowed")
+                offset: offset, message: "the number has too many digits: at most \(maxDigits) are allowed",
+                cause: .numberTooLong)
         }
         var numerator = Int128(decimal.coefficient)
         var denominator: Int128 = 1
         for _ in 0..<abs(decimal.scale) { if decimal.scale > 0 { denominator *= 10 } else { numerator *= 10 } }
         guard numerator < 1 << 62 else {
             throw RuleProblem(
-                offset: offset, message: "the number is too large: at most \(maxDigits) digits are allowed")
+                offset: offset, message: "the number is too large: at most \(maxDigits) digits are allowed",
+                cause: .numberTooLong)
         }
         var node = Node(.constant, .number, offset: offset)
         node.constant = Exact(numerator: numerator, denominator: denominator)
@@ -99,14 +101,16 @@ extension Parser {
         let day = CivilTime.millisecondsPerDay
         guard milliseconds > 0, milliseconds % day == 0, milliseconds / day <= Int64(Limits.windowDays) else {
             throw RuleProblem(
-                offset: offset, message: "a window must be a whole number of days, from 1d to \(Limits.windowDays)d")
+                offset: offset, message: "a window must be a whole number of days, from 1d to \(Limits.windowDays)d",
+                cause: .invalidWindow(maxDays: Int(Limits.windowDays)))
         }
         let days = Int(milliseconds / day)
         if let known = scope.windows.firstIndex(of: days) { return Int32(known) }
         if let retentionDays = scope.query?.retentionDays, days > retentionDays {
             throw RuleProblem(
                 offset: offset,
-                message: "orders are kept for \(retentionDays) days: use a window of at most \(retentionDays)d")
+                message: "orders are kept for \(retentionDays) days: use a window of at most \(retentionDays)d",
+                cause: .invalidWindow(maxDays: Int(retentionDays)))
         }
         let maxWindows = scope.query == nil ? Limits.windows : Limits.queryWindows
         guard scope.windows.count < maxWindows else {
@@ -429,7 +433,8 @@ extension Parser {
                 let hint = Parser.suggestion(for: rung, among: rungs).map { "; \($0)" } ?? "."
                 throw RuleProblem(
                     offset: Int(constant.offset),
-                    message: "unknown rung '\(rung)' in the ladder '\(name)'\(hint) Known rungs: \(Parser.list(rungs))")
+                    message: "unknown rung '\(rung)' in the ladder '\(name)'\(hint) Known rungs: \(Parser.list(rungs))",
+                    cause: .unknownName(rung))
             }
         }
         var node = Node(.compareText, .boolean, offset: offset)

@@ -125,7 +125,9 @@ struct Lexer {
                 message: "unknown time unit '\(unit)': write one of ms, s, m, h, d, w after the number")
         }
         guard integerEnd == unitOffset, let count = Int64(digits) else {
-            throw RuleProblem(offset: start, message: "a duration must be a whole number and a unit, such as 36h")
+            throw RuleProblem(
+                offset: start, message: "a duration must be a whole number and a unit, such as 36h",
+                cause: .notWholeNumber)
         }
         let (value, overflow) = count.multipliedReportingOverflow(by: scale)
         guard !overflow, value <= Limits.literalDays * CivilTime.millisecondsPerDay else {

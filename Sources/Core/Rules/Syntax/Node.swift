@@ -1,5 +1,6 @@
 // The nodes of a rule's syntax tree. The parser creates them, the checker annotates them and `CompiledRule` evaluates
 // them. A feature is a per-customer value that a rule reads, such as `recency` or `orders(90d)`.
+import Model
 
 /// The type of an expression in a rule.
 package enum ValueType: UInt8, BitwiseCopyable, Sendable {
@@ -145,9 +146,11 @@ package struct Node: Sendable {
 package struct RuleProblem: Error, Equatable, Sendable {
     package var offset: Int
     package var message: String
+    package var cause: RefusalCause?
 
-    package init(offset: Int, message: String) {
+    package init(offset: Int, message: String, cause: RefusalCause? = nil) {
         self.offset = offset
         self.message = message
+        self.cause = cause
     }
 }

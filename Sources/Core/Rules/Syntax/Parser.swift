@@ -333,7 +333,8 @@ struct Parser {
                 hint = "it describes an order, so use it in a filter, as in orders(90d, \(name) == …) > 0."
             }
             throw RuleProblem(
-                offset: offset, message: "unknown feature '\(name)'; \(hint) Known names: \(Parser.list(names))")
+                offset: offset, message: "unknown feature '\(name)'; \(hint) Known names: \(Parser.list(names))",
+                cause: .unknownName(name))
         }
         if known == .today { throw Parser.misplacedToday(offset: offset) }
         if known == .usualGap { reads.usualGap = true }
@@ -371,7 +372,8 @@ struct Parser {
         guard let index = names.firstIndex(of: name) else {
             let hint = Parser.suggestion(for: name, among: names).map { "; \($0)" } ?? "."
             throw RuleProblem(
-                offset: token.offset, message: "unknown warning '\(name)'\(hint) Known warnings: \(Parser.list(names))")
+                offset: token.offset, message: "unknown warning '\(name)'\(hint) Known warnings: \(Parser.list(names))",
+                cause: .unknownName(name))
         }
         try advance()
         try expectClosing(of: opening)

@@ -14,6 +14,7 @@ extension Problem {
             if let detail { json.string("detail", detail) }
             if let parameter { json.string("parameter", parameter) }
             if let offset { json.number("offset", Int64(offset)) }
+            cause?.write(to: json)
             extraMembers?(json)
         }
         let headers = status == 401 ? [("WWW-Authenticate", "Bearer realm=\"rfmd\"")] : []

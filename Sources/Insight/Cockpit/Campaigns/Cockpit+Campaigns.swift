@@ -168,7 +168,8 @@ extension Cockpit {
         } else if drawn.recipients == 0 {
             throw Problem(
                 422, "the campaign would have no recipients",
-                "of the selected customers, \(drawn.leftOut) may not be contacted and \(drawn.heldOut) would be in the holdout"
+                "of the selected customers, \(drawn.leftOut) may not be contacted and \(drawn.heldOut) would be in the holdout",
+                cause: .noRecipients
             )
         } else if let sending {
             let change = sending.change(

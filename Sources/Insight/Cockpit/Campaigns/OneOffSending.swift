@@ -24,7 +24,9 @@ struct OneOffSending {
         let state = try cockpit.editState()
         guard known.contains(destination) else {
             let advice = known.isEmpty ? "add one to the configuration" : "use \(known.joined(separator: " or "))"
-            throw Problem(422, "no destination named '\(destination)' takes actions", advice, parameter: "to")
+            throw Problem(
+                422, "no destination named '\(destination)' takes actions", advice, parameter: "to",
+                cause: .unknownDestination(destination))
         }
         let accepted = Parameters.campaignSettings + ["name", "holdout", "to", "where", "contactable", "preview"]
         if let other = Parameters.oneOffCampaign.first(where: { parameters[$0] != nil && !accepted.contains($0) }) {
@@ -88,7 +90,9 @@ extension Cockpit {
         let (rules, fit) = (state.inForce.compiled.rules, try AllShards(shards).activeRules().version.fit)
         guard let query = try? CustomerQuery(["where": rule]).compiled(for: rules) else { return }
         if query.readsFit && rules.needsFit && fit == nil || query.readsModel && rules.needsModel && fit?.model == nil {
-            throw Problem(422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where")
+            throw Problem(
+                422, "the rule needs a fit that the daemons lack", "run 'rfmd fit' first", parameter: "where",
+                cause: .needsFit)
         }
     }
 

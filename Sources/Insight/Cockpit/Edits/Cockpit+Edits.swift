@@ -117,7 +117,9 @@ extension Cockpit {
             do {
                 if try state.editor.publish(plan.revision, after: plan.newFit) { return plan.revision.number }
             } catch {
-                throw Problem(503, "the change is not confirmed yet", "\(error.text); it may still take effect")
+                throw Problem(
+                    503, "the change is not confirmed yet", "\(error.text); it may still take effect",
+                    cause: .unconfirmed)
             }
         }
         throw Problem(503, "too many changes are being made at once", "try again")
@@ -128,7 +130,9 @@ extension Cockpit {
         var revision = state.published.edits.next(edits, by: author, at: options.now())
         (revision.comment, revision.undoes) = (draft.comment, draft.undoes)
         if revision.encoded.count > Revision.maxBytes {
-            throw .invalidEdit("changes", "the changes exceed \(Revision.maxBytes) bytes: shorten them", status: 413)
+            throw .invalidEdit(
+                "changes", "the changes exceed \(Revision.maxBytes) bytes: shorten them", cause: .invalidSize,
+                status: 413)
         }
         let edited: any EditedRules
         do { edited = try state.file.applying(revision.edits, after: state.inForce.edits) } catch {
@@ -137,7 +141,9 @@ extension Cockpit {
         let newFit = draft.onlyPauses || draft.discardsOverridden ? nil : try newFit(for: edited.compiled, state)
         let published = state.adding(revision, after: newFit)
         let outcome = state.file.inForce(published)
-        if let reason = outcome.skipped[revision.number] { throw .invalidEdit("changes", reason) }
+        if let objection = outcome.skipped[revision.number] {
+            throw .invalidEdit("changes", objection.text, cause: objection.cause)
+        }
         var version = outcome.version(with: published.fits)
         // A preview evaluates only the drafted rules.
         version.lastEdit = nil
@@ -155,7 +161,9 @@ extension Cockpit {
     func newFit(for next: VersionCompatibility.CompiledVersion, _ state: EditState) throws(Problem) -> FitRecord? {
         let current = state.inForce.compiled
         guard next.rules.needsFit else { return nil }
-        if let reason = VersionCompatibility.problem(of: next, after: current) { throw .invalidEdit("changes", reason) }
+        if let objection = VersionCompatibility.objection(to: next, after: current) {
+            throw .invalidEdit("changes", objection.text, cause: objection.cause)
+        }
         return try state.published.fits.extended(for: next.rules, after: current, now: options.now()) {
             () throws(Problem) in try fitter.fit(next, covering: [state.original.compiled.rules])
         }

@@ -44,12 +44,17 @@ struct EditDraft {
         var edits = proposedEdits(file)
         let latest = log.revisions.latestEdits
         if onlyPauses {
-            if edits.allSatisfy(latest.contains) { throw .invalidEdit("changes", "the campaign is already paused") }
+            if edits.allSatisfy(latest.contains) {
+                throw .invalidEdit("changes", "the campaign is already paused", cause: .nothingChanges)
+            }
             return edits
         }
-        if revision > log.head { throw Problem(409, "unknown revision", "the latest is \(log.head): reload the page") }
+        if revision > log.head {
+            throw Problem(409, "unknown revision", "the latest is \(log.head): reload the page", cause: .stale)
+        }
         if let fingerprint, fingerprint != file.fingerprint {
-            throw Problem(409, "the draft is out of date", "the configuration file has changed: reload the page")
+            throw Problem(
+                409, "the draft is out of date", "the configuration file has changed: reload the page", cause: .stale)
         }
         if let undoes {
             guard let undone = log.revisions.first(where: { $0.number == undoes }) else {
@@ -60,7 +65,9 @@ struct EditDraft {
                 let isCurrent = latest.first { $0.object == edit.object }?.change ?? .revert == edit.change
                 let last = log.revisions.last { $0.edits.map(\.object).contains(edit.object) } ?? undone
                 if last.number == undoes || isCurrent && edit.object.kind != .pause { continue }
-                throw .invalidEdit("undo", "\(last.author) has changed '\(edit.object.name)' since: undo that first")
+                throw .invalidEdit(
+                    "undo", "\(last.author) has changed '\(edit.object.name)' since: undo that first",
+                    cause: .changedLater)
             }
             let earlier = log.revisions.prefix { $0.number < undoes }.latestEdits
             edits = undone.edits.map(\.object).map { object in
@@ -68,7 +75,9 @@ struct EditDraft {
                     ?? Edit(object: object, change: .revert, base: file.base(of: object))
             }
             if (undone.edits + edits).allSatisfy({ $0.change == .revert }) {
-                throw .invalidEdit("undo", "the configuration file overrides that edit: restore the file first")
+                throw .invalidEdit(
+                    "undo", "the configuration file overrides that edit: restore the file first",
+                    cause: .overriddenByFile)
             }
             if edits.contains(where: \.definesOneOff) {
                 throw .invalidEdit("undo", "a one-off campaign cannot be sent again: create a new campaign")
@@ -88,7 +97,8 @@ struct EditDraft {
             // The daemon would take the new edit for an overridden one, and return to the rule of its older file.
             throw Problem(
                 409, "the configuration file is not in force yet",
-                "the daemon has not loaded the file's change to '\(object.name)': run 'rfmd reload' first")
+                "the daemon has not loaded the file's change to '\(object.name)': run 'rfmd reload' first",
+                cause: .notLoaded(object.name))
         }
         let objects = Set(edits.map(\.object))
         for rival in log.revisions.reversed() where rival.number > revision {
@@ -102,7 +112,7 @@ struct EditDraft {
             if !objects.contains(pause) { edits.append(Edit(object: pause, change: .revert)) }
         }
         edits.removeAll { latest.contains($0) || $0.change == .revert && !latest.map(\.object).contains($0.object) }
-        if edits.isEmpty { throw .invalidEdit("changes", "this would change nothing") }
+        if edits.isEmpty { throw .invalidEdit("changes", "this would change nothing", cause: .nothingChanges) }
         return edits
     }
 }

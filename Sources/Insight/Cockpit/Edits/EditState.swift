@@ -76,7 +76,7 @@ struct EditState {
             json.definition("definition", definition)
             json.string("source", isEdited && problem == nil ? "edit" : "file")
             json.bool("paused", object.kind == .playbook && inForce.edits.contains { $0.object == pause })
-            if let problem { json.string("problem", problem) }
+            if let problem { json.string("problem", problem.text) }
         }
         json.objects("overridden", file.editsOverriddenInDaemon(in: published.edits)) { edit in
             json.string("kind", edit.object.kind.rawValue)
@@ -100,7 +100,8 @@ struct EditState {
                     let problem = inForce.skipped[revision.number] ?? rules.problem(with: edit.object)
                 {
                     json.string("state", "unusable")
-                    json.string("problem", problem)
+                    json.string("problem", problem.text)
+                    problem.cause?.write(to: json)
                 } else {
                     json.string("state", next == nil ? "in_force" : "replaced")
                 }

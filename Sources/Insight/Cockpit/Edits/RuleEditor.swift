@@ -48,7 +48,7 @@ package protocol EditedRules {
     var definitions: RuleFile.Definitions { get }
     var playbookLabels: [String: String] { get }
     /// Returns why the object's edit is unusable.
-    func problem(with object: Edit.Object) -> String?
+    func problem(with object: Edit.Object) -> Objection?
     func destinationsSeeingHoldout(of playbook: String) -> [String]
     func deliveries(of events: [ExpectedEvent: Int]) -> [(destination: String, count: Int)]
 }
@@ -60,11 +60,16 @@ extension EditedRules {
 package struct InvalidEdit: Error {
     let problem: Problem
 
-    package init(field: String, reason: String) { problem = .invalidEdit(field, reason) }
+    package init(field: String, reason: String, cause: RefusalCause?) {
+        problem = .invalidEdit(field, reason, cause: cause)
+    }
 }
 
 extension Problem {
-    static func invalidEdit(_ field: String, _ reason: String, status: UInt32 = 422) -> Problem {
-        Problem(status, "this change cannot be applied", reason, extraMembers: { $0.string("field", field) })
+    static func invalidEdit(_ field: String, _ reason: String, cause: RefusalCause? = nil, status: UInt32 = 422)
+        -> Problem
+    {
+        Problem(
+            status, "this change cannot be applied", reason, cause: cause, extraMembers: { $0.string("field", field) })
     }
 }

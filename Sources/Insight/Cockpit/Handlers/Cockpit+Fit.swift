@@ -38,8 +38,8 @@ extension Cockpit {
         let active = try fitter.shards.activeRules()
         let running = (version: active.version, rules: active.rules)
         let given = request.body.isEmpty ? running : try candidate(request)
-        if let problem = VersionCompatibility.problem(of: given, after: running) {
-            throw Problem(422, "these rules cannot be applied", problem)
+        if let objection = VersionCompatibility.objection(to: given, after: running) {
+            throw Problem(422, "these rules cannot be applied", objection.text, cause: objection.cause)
         }
         let chosen = target == "given" ? given : running
         let fit = try fitter.fit(chosen, covering: [given.rules, running.rules], horizon: horizon)

@@ -28,7 +28,7 @@ extension Cockpit {
         try CampaignRequest.check(name: name, of: "segment")
         guard let rule = query.source.condition else {
             let advice = "a segment needs a rule of 1 to \(Limits.expressionBytes) bytes"
-            throw Problem(422, "invalid query", advice, parameter: "where")
+            throw Problem(422, "invalid query", advice, parameter: "where", cause: .invalidSize)
         }
         _ = try query.compiled(for: AllShards(shards).activeRules().rules)
         let segment = SavedSegment(name: name, rule: rule, author: principal.name, time: options.now())
@@ -46,7 +46,9 @@ extension Cockpit {
         case .failure(.nameTaken):
             throw Problem(409, "another segment has this name", "to replace it, pass its 'id'", parameter: "name")
         case .failure(.full):
-            throw Problem(422, "too many segments", "there are \(SegmentStore.capacity) segments: delete one first")
+            throw Problem(
+                422, "too many segments", "there are \(SegmentStore.capacity) segments: delete one first",
+                cause: .tooMany)
         }
         return HTTPResponse(204, "")
     }

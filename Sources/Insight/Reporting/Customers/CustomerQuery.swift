@@ -81,7 +81,7 @@ package struct CustomerQuery: Sendable, Hashable {
             let prefixLength = parameter == "sort" && isDescending ? 1 : 0
             throw Problem(
                 422, "invalid query", error.problem.message, parameter: parameter,
-                offset: error.problem.offset + prefixLength)
+                offset: error.problem.offset + prefixLength, cause: error.problem.cause)
         }
     }
 

@@ -93,11 +93,11 @@ package struct WhatIfSearch {
     private func search(_ shard: ShardView) throws(Problem) -> Counts {
         let reader = CustomerReader(shard.engine, query, at: shard.asOf ?? 0)
         let currentCurrency = shard.version.money.currency
-        let reason =
+        let objection =
             currency.map { $0 == currentCurrency } == false
-            ? "money.currency cannot change, because the stored totals are in \(currentCurrency)"
-            : reader.refusal.map(WhatIfSearch.text)
-        if let reason { throw Problem(422, "these rules cannot be applied", reason) }
+            ? Objection("money.currency cannot change, because the stored totals are in \(currentCurrency)")
+            : reader.refusal.map(WhatIfSearch.objection)
+        if let objection { throw Problem(422, "these rules cannot be applied", objection.text, cause: objection.cause) }
         let texts = query.rules.texts
         let clears = query.rules.clearsCustomers(after: shard.engine.rules)
         var part = Counts(cleared: clears ? 0 : nil, portraitChanges: PortraitChanges(shard.engine, to: query.rules))
@@ -156,11 +156,14 @@ package struct WhatIfSearch {
         return part
     }
 
-    private static func text(_ failure: Engine.VersionRefusal) -> String {
+    private static func objection(_ failure: Engine.VersionRefusal) -> Objection {
         switch failure {
         case .longerWindow(let kept, let rules):
-            "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(kept) days of orders that are retained"
-        case .otherHalfLives: "activity.half_lives cannot change, because the stored click counts use the old values"
+            Objection(
+                "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(kept) days of orders that are retained",
+                cause: .invalidWindow(maxDays: Int(kept)))
+        case .otherHalfLives:
+            Objection("activity.half_lives cannot change, because the stored click counts use the old values")
         }
     }
 

@@ -50,7 +50,9 @@ package struct FollowUpEntries {
             scored = CustomerReader(shard, try Query(source, against: display.rules(for: shard)))
             reader = CustomerReader(shard, try Query(.init(values: CustomerMetrics.values), against: rules))
         } catch {
-            throw Problem(422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset)
+            throw Problem(
+                422, "invalid rule in cockpit.follow_up", error.problem.message, offset: error.problem.offset,
+                cause: error.problem.cause)
         }
         consent = CustomerReader(shard.engine)
         reasons = FollowUpReason.names(rules)

@@ -129,7 +129,9 @@ package struct RuleDraft {
         for ladder in root.member("ladders")?.stringOrObjectMembers ?? [] {
             let name = text(ladder.key)
             guard let index = version.ladders.firstIndex(where: { $0.name == name }) else {
-                throw Problem(422, "there is no ladder '\(name)'", extraMembers: { $0.string("ladder", name) })
+                throw Problem(
+                    422, "there is no ladder '\(name)'", cause: .unknownName(name),
+                    extraMembers: { $0.string("ladder", name) })
             }
             for rung in ladder.stringOrObjectMembers {
                 let rungName = text(rung.key)
@@ -143,7 +145,9 @@ package struct RuleDraft {
         for warning in root.member("warnings")?.stringOrObjectMembers ?? [] {
             let name = text(warning.key)
             guard let index = version.warnings.firstIndex(where: { $0.name == name }) else {
-                throw Problem(422, "there is no warning '\(name)'", extraMembers: { $0.string("warning", name) })
+                throw Problem(
+                    422, "there is no warning '\(name)'", cause: .unknownName(name),
+                    extraMembers: { $0.string("warning", name) })
             }
             self.version.warnings[index].rule = text(warning.bytes)
             warnings.append(name)
@@ -151,7 +155,9 @@ package struct RuleDraft {
         for tag in root.member("tags")?.stringOrObjectMembers ?? [] {
             let name = text(tag.key)
             guard let index = version.tags.firstIndex(where: { $0.name == name }) else {
-                throw Problem(422, "there is no tag '\(name)'", extraMembers: { $0.string("tag", name) })
+                throw Problem(
+                    422, "there is no tag '\(name)'", cause: .unknownName(name),
+                    extraMembers: { $0.string("tag", name) })
             }
             self.version.tags[index].rule = text(tag.bytes)
             tags.append(name)
@@ -163,24 +169,29 @@ package struct RuleDraft {
             switch error {
             case .rung(let ladder, let rung, let problem):
                 let source = version.ladders[ladder]
-                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { json in
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset, cause: problem.cause) {
+                    json in
                     json.string("ladder", source.name)
                     json.string("rung", source.rungs[rung].name)
                 }
             case .warning(let index, let problem):
                 let name = version.warnings[index].name
-                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { json in
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset, cause: problem.cause) {
+                    json in
                     json.string("warning", name)
                 }
             case .tag(let index, let problem):
                 let name = version.tags[index].name
-                throw Problem(422, "invalid rule", problem.message, offset: problem.offset) { $0.string("tag", name) }
+                throw Problem(422, "invalid rule", problem.message, offset: problem.offset, cause: problem.cause) {
+                    $0.string("tag", name)
+                }
             case .playbook(let index, let problem):
                 // A draft cannot edit a playbook, but it can still break one. All rules together may use only a limited
                 // number of time windows, and the draft's rules may leave none for the playbook.
                 let name = version.playbooks[index].name
                 let detail = "this change breaks the 'when' condition of campaign '\(name)': \(problem.message)"
-                throw Problem(422, "invalid rules", detail, extraMembers: { $0.string("playbook", name) })
+                throw Problem(
+                    422, "invalid rules", detail, cause: problem.cause, extraMembers: { $0.string("playbook", name) })
             case .shape(let text): throw Problem(422, "invalid rules", text)
             }
         }

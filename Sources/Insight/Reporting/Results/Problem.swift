@@ -1,4 +1,5 @@
 // The reason why a query has no result, with the members of a problem document (RFC 9457).
+import Model
 
 package struct Problem: Error {
     package var status: UInt32
@@ -8,15 +9,16 @@ package struct Problem: Error {
     package var parameter: String?
     /// The zero-based byte offset of the error within the parameter's value.
     package var offset: Int?
+    package var cause: RefusalCause?
     /// Writes additional members that are specific to this error.
     package var extraMembers: (@Sendable (JSONWriter) -> Void)?
 
     package init(
         _ status: UInt32, _ title: String, _ detail: String? = nil, parameter: String? = nil, offset: Int? = nil,
-        extraMembers: (@Sendable (JSONWriter) -> Void)? = nil
+        cause: RefusalCause? = nil, extraMembers: (@Sendable (JSONWriter) -> Void)? = nil
     ) {
         (self.status, self.title, self.detail) = (status, title, detail)
-        (self.parameter, self.offset, self.extraMembers) = (parameter, offset, extraMembers)
+        (self.parameter, self.offset, self.cause, self.extraMembers) = (parameter, offset, cause, extraMembers)
     }
 
     package static func invalidParameter(_ parameter: String, _ value: String, _ expected: String) -> Problem {

@@ -1,6 +1,7 @@
 // Derives the rules in force from the configuration file and the published edits. The result depends on no shard and
 // on no earlier result, so all processes agree. A revision that a shard would have to refuse is left out.
 import Codec
+import Model
 import Rules
 import Synchronization
 
@@ -11,12 +12,10 @@ package final class EditableRules: Sendable {
         /// The edits from which they were made.
         package var edits: [Edit]
         /// The reason for each revision that is left out, by number.
-        package var skipped: [Int: String] = [:]
+        package var skipped: [Int: Objection] = [:]
         /// The latest edit that has not been undone, and the rules without it.
         var lastEdit: (revision: Int, without: VersionCompatibility.CompiledVersion)?
     }
-
-    private struct Unusable: Error { let reason: String }
 
     private let file: VersionCompatibility.CompiledVersion
     private let apply: @Sendable ([Edit]) -> Version
@@ -32,7 +31,7 @@ package final class EditableRules: Sendable {
             if let cache, cache.log == published.edits, cache.fits == published.fits.records { return cache.outcome }
             var outcome = resolve(published)
             if published.edits.unreadable.last == published.edits.head {
-                outcome.skipped[published.edits.head] = "it is damaged, or was written by a later release"
+                outcome.skipped[published.edits.head] = Objection("it is damaged, or was written by a later release")
             }
             cache = (published.edits, published.fits.records, outcome)
             return outcome
@@ -42,7 +41,7 @@ package final class EditableRules: Sendable {
     /// Goes back to the last revision with usable rules, and adds each later one that keeps them usable.
     private func resolve(_ published: PublishedState) -> Outcome {
         let revisions = published.edits.revisions
-        var (kept, skipped) = (revisions, [Int: String]())
+        var (kept, skipped) = (revisions, [Int: Objection]())
         var usable = try? compile(kept, published.fits)
         while usable == nil, kept.popLast() != nil { usable = try? compile(kept, published.fits) }
         // If nothing is usable, the file itself lacks its fit, which is no reason to drop edits.
@@ -52,7 +51,7 @@ package final class EditableRules: Sendable {
             do {
                 compiled = try compile(kept + [revision], fits)
                 kept.append(revision)
-            } catch { skipped[revision.number] = error.reason }
+            } catch { skipped[revision.number] = error }
         }
         var outcome = Outcome(compiled: compiled, edits: kept.latestEdits, skipped: skipped)
         let standing = kept.withoutUndoneEdits
@@ -63,7 +62,7 @@ package final class EditableRules: Sendable {
         return outcome
     }
 
-    private func compile(_ revisions: [Revision], _ fits: PublishedFits?) throws(Unusable)
+    private func compile(_ revisions: [Revision], _ fits: PublishedFits?) throws(Objection)
         -> VersionCompatibility.CompiledVersion
     {
         var next = file
@@ -76,12 +75,12 @@ package final class EditableRules: Sendable {
                     next.version.keptWindow = UInt16(file.rules.retentionDays)
                     next.rules = try next.version.ruleset()
                 }
-            } catch { throw Unusable(reason: "\(error)") }
+            } catch { throw Objection("\(error)") }
         }
-        if let problem = VersionCompatibility.problem(of: next, after: file) { throw Unusable(reason: problem) }
+        if let objection = VersionCompatibility.objection(to: next, after: file) { throw objection }
         guard let fits, next.rules.needsFit, fits.inForce(for: next) == nil else { return next }
         // Before its first fit, a shop runs the file's rules without one too.
         if file.rules.needsFit && fits.records.isEmpty { return next }
-        throw Unusable(reason: "no published fit has the statistics that it needs: run 'rfmd fit --apply'")
+        throw Objection("no published fit has the statistics that it needs: run 'rfmd fit --apply'")
     }
 }

@@ -2,6 +2,7 @@
 // contains only as much history as the old version needed.
 import Codec
 import Engine
+import Model
 import Rules
 
 package enum VersionCompatibility {
@@ -20,25 +21,33 @@ package enum VersionCompatibility {
         of next: CompiledVersion, after previous: CompiledVersion, published: PublishedState? = nil,
         offersRecount: Bool = true
     ) -> String? {
+        objection(to: next, after: previous, offersRecount: offersRecount)?.text
+            ?? published?.problem(of: next, after: previous.version.fit)
+    }
+
+    /// Returns why the stored state cannot serve the new rules, or nil if it can.
+    package static func objection(to next: CompiledVersion, after previous: CompiledVersion, offersRecount: Bool = true)
+        -> Objection?
+    {
         let recount = offersRecount ? ", or rebuild the state from the inputs: \(Worker.resetInstructions)" : ""
         let (old, new) = (previous.version.money.currency, next.version.money.currency)
         if old != new {
-            return
+            return Objection(
                 "money.currency cannot change from \(old) to \(new) while amounts are stored in \(old). Change it back"
-                + recount
+                    + recount)
         }
         do throws(Engine.VersionRefusal) { try Engine.check(next.rules, after: previous.rules) } catch {
             switch error {
             case .longerWindow(let days, let rules):
-                return
+                return Objection(
                     "\(rules.joined(separator: ", ")) \(rules.count == 1 ? "needs" : "need") a window longer than the \(days) days of retained history. Use at most \(days) days"
-                    + recount
+                        + recount, cause: .invalidWindow(maxDays: Int(days)))
             case .otherHalfLives:
-                return
+                return Objection(
                     "activity.half_lives cannot change while stored click counts use the old values. Change them back"
-                    + recount
+                        + recount)
             }
         }
-        return published?.problem(of: next, after: previous.version.fit)
+        return nil
     }
 }
