@@ -77,13 +77,12 @@ function actions({ id, kind, removable, fields, test_to: testTo }) {
   ];
 }
 
-/** @type {(settings: {connections: Connection[], kinds: Kind[]}, problems: {text: string}[]) => HTMLElement} */
+/** @type {(settings: {connections: Connection[], kinds: Kind[]}, problems: {about?: string}[]) => HTMLElement} */
 export function connectionsCard({ connections, kinds }, problems) {
   const line = connection => {
     const { kind, role, name, address, test_to: testTo } = connection,
       tests = testTo && [' · ', t('connection.test.to.set', { x: testTo })],
-      // A problem quotes the name of a pull or a destination, and gives a route's path.
-      isFailing = problems.some(({ text }) => text.includes(role === 'route' ? ` ${name} ` : `'${name}'`));
+      isFailing = problems.some(({ about }) => about === name);
     return h(
       'li',
       {},

@@ -186,7 +186,7 @@ private final class ErasureFixture {
         defer { withExtendedLifetime(receiver) {} }
         var destination = Destination(name: "crm", kind: .klaviyo)
         (destination.url, destination.identifier) = (Secret(receiver.address), "email")
-        #expect(destination.sendSample(to: "a@b.example", now: 1_767_225_600_000) == .done())
+        #expect(destination.sendSample(to: "a@b.example", now: 1_767_225_600_000).verdict == .done())
     }
 
     @Test func aSampleActionHasTheArmsParameters() throws {
@@ -199,6 +199,7 @@ private final class ErasureFixture {
         destination.url = Secret("\(receiver.address)/hook")
         let route = ActionPolicy.Route(playbook: "win_back", arm: "coupon")
         #expect(
-            destination.sendSampleAction(of: route, parameters: ["code": "A\"1"], now: 1_767_225_600_000) == .done())
+            destination.sendSampleAction(of: route, parameters: ["code": "A\"1"], now: 1_767_225_600_000).verdict
+                == .done())
     }
 }

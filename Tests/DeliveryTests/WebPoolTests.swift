@@ -225,12 +225,13 @@ extension WebPool.Outcome {
         case .notSent: "notSent"
         case .unanswered: "unanswered"
         case .forbidden: "forbidden"
+        case .notPublic: "notPublic"
         }
     }
 
     fileprivate var text: String {
         switch self {
-        case .response: ""
+        case .response, .notPublic: ""
         case .notSent(let text), .unanswered(let text), .forbidden(let text): text
         }
     }

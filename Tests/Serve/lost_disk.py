@@ -165,6 +165,7 @@ def test_a_backup_holds_the_formats_but_no_secret(shop: Shop) -> None:
     start(shop)
     expect(shop.send(), 503)
     expect_words(health(shop)["secret_missing"], "the webhook at /orders", "rfmd-shop.events.secrets")
+    assert "/orders" in [each.get("about") for each in cockpit(shop, "operations")["problems"]]
     shop.secret("rfmd-shop.events.secrets", TOKEN)
     shop.rfmd("reload")
     shop.check_totals()

@@ -107,6 +107,8 @@ def test_operations_shows_the_latest_order_and_what_was_refused(shop: Shop) -> N
     expect_words(
         shop.rfmd("status"), "should hold orders", "refused 1: the sender's secret", "refused 3: missing_field")
     shop.await_log("code=source_stopped")
+    stopped = [each for each in cockpit(shop, "operations")["problems"] if each["kind"] == "source_stopped"]
+    expect([each.get("about") for each in stopped], ["shop.events"])
 
     began = instant(time.time())
     shop.sell(1)

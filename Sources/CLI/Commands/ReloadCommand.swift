@@ -84,8 +84,12 @@ enum ReloadCommand {
             throw TextFailure(text: "process \(process) is not rfmd")
         }
         let role = role(of: process)
-        for line in try ReloadClient.reload(process, name: role.rawValue, isDaemon: role == .daemon) {
-            printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
+        switch try ReloadClient.reload(process, name: role.rawValue, isDaemon: role == .daemon) {
+        case .rejected(let failure): throw failure
+        case .applied(let notes):
+            for line in notes {
+                printError(line.hasPrefix(ReloadResponse.warningPrefix) ? "\(line)\n" : "Changed: \(line).\n")
+            }
         }
     }
 }

@@ -37,6 +37,8 @@ package struct PullFailure: Error, Equatable, Sendable {
     /// Whether one order, or the number of orders in the request, may be the cause.
     package var mayConcernOneOrder = false
     package var isKeyRefused = false
+    /// Whether rfmd itself has blocked an address that was entered in the cockpit.
+    package var isAddressNotPublic = false
     /// The answers with which a person can let the pull continue. If there are any, the failure is a question.
     package var answers: [PullAnswer] = []
     /// Some of the known orders that have raised the question, with their former times.

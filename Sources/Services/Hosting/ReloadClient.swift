@@ -9,11 +9,15 @@ package enum ReloadClient {
     /// for `rfmd reload`.
     private static let timeoutMilliseconds: Int64 = 50_000
 
-    /// Begins the failure of a reload that has ended without changing anything.
-    package static let rejection = "the new configuration was rejected"
+    package enum Outcome {
+        /// The notes say what the service has changed, and include its warnings.
+        case applied(notes: [String])
+        /// The reload has ended without changing anything.
+        case rejected(TextFailure)
+    }
 
-    /// Returns the service's notes on what it has changed, and its warnings. Messages call the service `name`.
-    package static func reload(_ process: pid_t, name: String, isDaemon: Bool) throws(TextFailure) -> [String] {
+    /// Throws if the service does not respond. Messages call the service `name`.
+    package static func reload(_ process: pid_t, name: String, isDaemon: Bool) throws(TextFailure) -> Outcome {
         guard let mailbox = LocalDatagramReceiver(at: ReloadResponse.address(of: getpid())) else {
             throw TextFailure(text: "cannot listen for the daemon's response: \(String(cString: strerror(errno)))")
         }
@@ -29,13 +33,9 @@ package enum ReloadClient {
                 if kill(process, 0) != 0 { throw TextFailure(text: "process \(process) has exited") }
                 continue
             }
-            guard let notes = ReloadResponse.notes(ofApplied: response) else {
-                throw TextFailure(
-                    text:
-                        "\(rejection)\(isDaemon ? "" : " by the \(name)"), and the previous one stays active:\n\(response)"
-                )
-            }
-            return notes
+            if let notes = ReloadResponse.notes(ofApplied: response) { return .applied(notes: notes) }
+            let rejection = "the new configuration was rejected" + (isDaemon ? "" : " by the \(name)")
+            return .rejected(TextFailure(text: "\(rejection), and the previous one stays active:\n\(response)"))
         }
         throw TextFailure(
             text: "no response within \(timeoutMilliseconds / 1_000) s: see the \(name)'s log")

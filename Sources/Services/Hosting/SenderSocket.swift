@@ -46,12 +46,12 @@ package struct SenderSocket {
                 502, "a test needs a recipient. Set the destination's test_to to your own address or number")
         }
         destination.timeout = min(destination.timeout, timeout)
-        let verdict = destination.sendSampleAction(
+        let result = destination.sendSampleAction(
             of: .init(playbook: sample.playbook, arm: sample.arm), parameters: sample.parameters,
             now: TrustedClock.systemClocks().real)
         // A chat bot accepts at most one message a second.
         if destination.kind.isChat { TrustedClock().sleep(1_100) }
-        let problem = destination.problem(withSample: verdict, type: .actionDue)
+        let problem = destination.problem(withSample: result, type: .actionDue)
         return problem.map { HTTPResponse(502, "\($0.reason). \($0.advice)") } ?? HTTPResponse(200, "")
     }
 

@@ -117,9 +117,7 @@ final class OrderProbe {
         var reason = Rejection(rejection.reason, field: rejection.field).message
         if rejection.reason == .noOrder || rejection.unknownStatus?.wholeMatch(of: /[\w -]{1,24}/) != nil {
             reason = rejection.message
-        } else if rejection.reason == .unknownCurrency,
-            let code = rejection.message.firstMatch(of: /found ([A-Za-z]{3}):/)?.1
-        {
+        } else if case .unknownCurrency(let code)? = rejection.cause, code.wholeMatch(of: /[A-Za-z]{3}/) != nil {
             reason = "money.rates has no rate for \(code)"
         }
         return Verdict(outcome: .rejected, reason: ShellText.escaped(reason))

@@ -10,6 +10,7 @@ import Hosting
 import LocalLog
 import Model
 import Processes
+import Reporting
 import Settings
 import Synchronization
 import Telemetry
@@ -36,7 +37,8 @@ package final class ReceiverProcess {
     private var waiting: [String: MissingSecret] = [:] {
         didSet {
             status.state.withLock { [waiting] in
-                $0.missingSecrets = waiting.sorted { $0.key < $1.key }.map(\.value.problem)
+                $0.missingSecrets = waiting.sorted { $0.key < $1.key }.map { path, secret in secret.problem.about(path)
+                }
             }
         }
     }

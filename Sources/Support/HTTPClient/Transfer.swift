@@ -8,7 +8,7 @@ final class Transfer {
     private struct Progress {
         var isEncrypted = false
         /// The reason why one of the host's addresses was refused, if any.
-        var refusal: String?
+        var refusal: WebPool.Outcome?
         /// Whether at least one of the host's addresses was allowed.
         var hasAllowedAddress = false
         /// Whether any part of the request may have been sent. It is set before the first byte is written, and stays
@@ -127,11 +127,11 @@ final class Transfer {
             default: nil
             }
         if options.requiresPublicAddress && !(progress.isEncrypted && address.map(AddressCheck.isPublic) == true) {
-            progress.refusal = AddressCheck.notPublic
+            progress.refusal = .notPublic
             return -1
         }
         if let address, let problem = AddressCheck.problem(with: address, isEncrypted: progress.isEncrypted) {
-            progress.refusal = problem
+            progress.refusal = .forbidden(problem)
             return -1
         }
         progress.hasAllowedAddress = true
@@ -155,7 +155,7 @@ final class Transfer {
     func outcome(_ code: CURLcode) -> WebPool.Outcome {
         if code == CURLE_OK || progress.isBodyTruncated { return .response(takeResponse()) }
         if !progress.mayHaveSent {
-            if let refusal = progress.refusal, !progress.hasAllowedAddress { return .forbidden(refusal) }
+            if let refusal = progress.refusal, !progress.hasAllowedAddress { return refusal }
             let status = rfmd_curl_connect_status(handle)
             if status >= 300 {
                 let text = "the proxy answered HTTP \(status)"

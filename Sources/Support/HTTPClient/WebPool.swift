@@ -68,6 +68,8 @@ package final class WebPool {
         case unanswered(String)
         /// The address, the URL or the server's certificate is not acceptable.
         case forbidden(String)
+        /// `Options.requiresPublicAddress` has blocked the address. `AddressCheck.notPublic` says so in words.
+        case notPublic
     }
 
     /// The part of a pool that other threads may use.

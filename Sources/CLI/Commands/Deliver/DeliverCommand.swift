@@ -155,8 +155,8 @@ struct DeliverCommand {
         if let (route, parameters) = firstArm(sendingTo: name) {
             // Wait before the second sample, because a chat bot accepts at most one message a second.
             if destination.kind.isChat { TrustedClock().sleep(1_100) }
-            let verdict = destination.sendSampleAction(of: route, parameters: parameters, to: address, now: now)
-            try check(verdict, from: destination, type: .actionDue)
+            let result = destination.sendSampleAction(of: route, parameters: parameters, to: address, now: now)
+            try check(result, from: destination, type: .actionDue)
             printOut("\(name) accepted a sample action for \(route.playbook) / \(route.arm).\n")
         }
     }
@@ -166,13 +166,13 @@ struct DeliverCommand {
         let recipient = destination.bodyHasRecipient ? address ?? destination.testAddress : Destination.sampleCustomer
         guard let recipient else { throw invocation.usageError(Addition.missingTestAddress) }
         let (route, parameters) = firstArm(sendingTo: destination.name) ?? (.init(playbook: "test", arm: "test"), [:])
-        let verdict = destination.sendSampleAction(
+        let result = destination.sendSampleAction(
             of: route, parameters: parameters, to: address, now: TrustedClock.systemClocks().real
         ) { names in
             let fields = names.joined(separator: ", ")
             printOut("The sample has stand-ins for \(fields). A real message that lacks such a value is refused.\n")
         }
-        try check(verdict, from: destination, type: .actionDue)
+        try check(result, from: destination, type: .actionDue)
         printOut("\(destination.name) accepted a sample action for \(recipient).\n")
     }
 
@@ -184,8 +184,8 @@ struct DeliverCommand {
     }
 
     /// Returns normally if the receiver accepted the sample. Otherwise it explains the verdict and throws.
-    private func check(_ verdict: Verdict, from destination: Destination, type: EventType) throws {
-        guard let (reason, advice) = destination.problem(withSample: verdict, type: type) else { return }
+    private func check(_ result: SampleResult, from destination: Destination, type: EventType) throws {
+        guard let (reason, advice) = destination.problem(withSample: result, type: type) else { return }
         printError(
             "rfmd \(invocation.command): \(destination.name) did not confirm the sample: \(reason)\n\(advice).\n")
         throw CommandExit(code: ExitCode.failure)

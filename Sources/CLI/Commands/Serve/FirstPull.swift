@@ -44,7 +44,7 @@ enum FirstPull {
         let kinds: [HealthProblem.Kind] = [.pullFailed, .ordersNotCounted, .statusUnknown]
         let deadline = TrustedClock.monotonic() + Int64(patienceSeconds) * 1_000
         while TrustedClock.monotonic() < deadline, let status = try? board.status(of: .daemon, at: settings.listen) {
-            let problems = status.problems.filter { kinds.contains($0.kind) && $0.text.contains("'\(topic)'") }
+            let problems = status.problems.filter { kinds.contains($0.kind) && $0.subject == topic }
             let pull = status.countedHistory(of: topic)
             if pull != nil || problems.contains(where: { $0.kind == .pullFailed }) { return (pull, problems) }
             let count = status.pulls.first { $0.topic == topic }?.ordersRead ?? 0

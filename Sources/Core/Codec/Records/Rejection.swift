@@ -101,6 +101,7 @@ package struct Rejection: Error, Equatable, Sendable {
     package indirect enum Cause: Equatable, Sendable {
         case unknownOrder(id: String)
         case unknownStatus(String)
+        case unknownCurrency(code: String)
         case timeWithoutZone
         /// The amount, which is at one of these paths, may be a base64 decimal.
         case binaryAmount(paths: [String])
@@ -124,8 +125,8 @@ package struct Rejection: Error, Equatable, Sendable {
         self.init(
             .unknownCurrency, field: Field.currency.name,
             expected:
-                "\(money.currency) (money.currency) or a currency in money.rates, but found \(code): add a rate for it, or change money.currency"
-        )
+                "\(money.currency) (money.currency) or a currency in money.rates, but found \(code): add a rate for it, or change money.currency",
+            cause: .unknownCurrency(code: code))
     }
 
     package var unknownOrder: String? { if case .unknownOrder(let id)? = cause { id } else { nil } }

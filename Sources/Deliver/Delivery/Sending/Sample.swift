@@ -6,6 +6,13 @@ import Intake
 import Model
 import Webhooks
 
+/// What has become of a sample.
+package struct SampleResult {
+    package let outcome: WebPool.Outcome
+    /// What that outcome means for this kind of destination.
+    package let verdict: Verdict
+}
+
 extension Destination {
     /// The customer id used in sample messages.
     package static let sampleCustomer = "rfmd-test"
@@ -15,7 +22,7 @@ extension Destination {
 
     /// Sends one `rfm.test.v1` event, and waits for the receiver's verdict. `now` is in ms since 1970. A marketing
     /// system gets `address`, if there is one, as the configured identifier.
-    package func sendSample(to address: String? = nil, now: Int64) -> Verdict {
+    package func sendSample(to address: String? = nil, now: Int64) -> SampleResult {
         send(sampleRequest(to: address, now: now), now: now)
     }
 
@@ -29,7 +36,7 @@ extension Destination {
     package func sendSampleAction(
         of route: ActionPolicy.Route, parameters: [String: String], to address: String? = nil, now: Int64,
         onStandIns: ([String]) -> Void = { _ in }
-    ) -> Verdict {
+    ) -> SampleResult {
         // A receiver drops a repeated id, and the samples of several arms may share a millisecond.
         let trial = "\(now)-\(Digest(of: Array(route.arm.utf8)).short)"
         let with = parameters.sorted { $0.key < $1.key }.map { "\($0.key.quotedJSON):\($0.value.quotedJSON)" }
@@ -45,10 +52,10 @@ extension Destination {
     }
 
     /// Returns why the receiver did not confirm a sample of this event type, or nil if it did. The reason has no secrets.
-    package func problem(withSample verdict: Verdict, type: EventType) -> (reason: String, advice: String)? {
+    package func problem(withSample result: SampleResult, type: EventType) -> (reason: String, advice: String)? {
         let acceptance = "that the destination accepts events of type \(type.rawValue)"
         let (reason, advice): (String, String)
-        switch verdict {
+        switch result.verdict {
         case .done(let refused) where refused.isEmpty: return nil
         case .done(let refused): (reason, advice) = (refused.values.first ?? "", "Check the destination's settings")
         case .rejected(let text) where body != nil:
@@ -100,11 +107,12 @@ extension Destination {
         }
     }
 
-    private func send(_ request: WebPool.Request, now: Int64) -> Verdict {
+    private func send(_ request: WebPool.Request, now: Int64) -> SampleResult {
         let pool = WebPool(for: self)
         pool.start(request, tag: 0)
         while true {
-            if let (_, outcome) = pool.poll(1_000).first { return verdict(on: outcome, count: 1, now: now) }
+            guard let (_, outcome) = pool.poll(1_000).first else { continue }
+            return SampleResult(outcome: outcome, verdict: verdict(on: outcome, count: 1, now: now))
         }
     }
 }

@@ -28,6 +28,7 @@ extension Destination {
             case .notSent(let text): .unavailable(text)
             case .unanswered(let text): .unknown(text)
             case .forbidden(let text): .misconfigured(text)
+            case .notPublic: .misconfigured(AddressCheck.notPublic)
             }
         let mask = contacts.isEmpty || verdict == .done() ? nil : ContactMask(contacts)
         func redacted(_ text: String) -> String { self.redacted(text, mask: mask) }

@@ -4,13 +4,19 @@ import Model
 
 /// An error in a schema or in a value, with a human-readable message.
 package struct AvroFailure: Error, Equatable, Sendable {
-    package var message: String
+    private let reason: String
+    /// The field that has the error, such as `/order/total`. It is empty if no field is to blame.
+    private var path = ""
 
-    init(_ message: String) { self.message = message }
+    init(_ reason: String) { self.reason = reason }
+
+    package var message: String { path.isEmpty ? reason : "\(path): \(reason)" }
 
     /// Returns the same error, prefixed with the field in which it occurred.
     func prefixed(_ field: String) -> AvroFailure {
-        AvroFailure("\(field)\(message.hasPrefix("/") ? "" : ": ")\(message)")
+        var failure = self
+        failure.path = field + path
+        return failure
     }
 }
 

@@ -209,6 +209,7 @@ package final class WooCommerceAPI {
             return response.withoutStrayOutput
         case .notSent(let text), .forbidden(let text): throw PullFailure(noResponse: text, wasSent: false)
         case .unanswered(let text): throw PullFailure(noResponse: text, wasSent: true)
+        case .notPublic: throw .addressNotPublic
         }
     }
 

@@ -7,6 +7,12 @@ extension PullFailure {
     package static let tooManyUnreadable = PullFailure(
         "the shop fails on more than \(PulledOrder.maxUnreadable) orders", remedy: "look at the shop's error log")
 
+    static var addressNotPublic: PullFailure {
+        var failure = PullFailure(noResponse: AddressCheck.notPublic, wasSent: false)
+        failure.isAddressNotPublic = true
+        return failure
+    }
+
     init(noResponse reason: String, wasSent: Bool) {
         self.init(
             "the request to the shop failed: \(reason)",

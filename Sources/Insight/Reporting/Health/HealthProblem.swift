@@ -55,7 +55,7 @@ package struct HealthProblem: Equatable, Sendable {
     }
 
     package let kind: Kind
-    /// The destination or the input's topic that has the problem. Each of them gets an alert of its own.
+    /// The destination, the input's topic or the route's path that has the problem. Each gets an alert of its own.
     package let subject: String?
     /// What is wrong. Like the remedy, it has neither a capital letter nor a full stop.
     package let text: String

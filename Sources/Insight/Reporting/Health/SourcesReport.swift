@@ -27,8 +27,12 @@ package struct SourcesReport: Equatable, Sendable {
     }
 
     package var problems: [HealthProblem] {
-        flows.compactMap { flow in flow.complaint.map { HealthProblem(.sourceStopped, $0, remedy: flow.remedy) } }
-            + latestUnused.problems
+        let stopped = flows.compactMap { flow -> HealthProblem? in
+            guard let complaint = flow.complaint else { return nil }
+            let topic = flow.topic == Flow.wholeShop ? nil : flow.topic
+            return HealthProblem(.sourceStopped, about: topic, complaint, remedy: flow.remedy)
+        }
+        return stopped + latestUnused.problems
     }
 
     /// The ids of the alerts, which a flow's problem and kind select.

@@ -53,7 +53,7 @@ package final class Heartbeat: Sendable {
             if (200..<300).contains(response.status) { return }
             reason = "HTTP \(response.status)"
         // The text of these errors may quote the address.
-        case .notSent?, .unanswered?, .forbidden?: reason = "the address cannot be reached"
+        case .notSent?, .unanswered?, .forbidden?, .notPublic?: reason = "the address cannot be reached"
         }
         logger.log(.warning, .heartbeatFailed, "the heartbeat was not received", [("reason", reason)], id: "heartbeat")
     }

@@ -34,22 +34,31 @@ enum ConnectionTest {
             }
         }
         let now = TrustedClock.systemClocks().real
-        let verdict =
+        let result =
             destination.kind.traits.messagesCustomers
             ? destination.sendSampleAction(of: .init(playbook: "test", arm: "test"), parameters: [:], now: now)
             : destination.sendSample(now: now)
-        guard let (reason, _) = destination.problem(withSample: verdict, type: .test) else { return }
-        if reason == AddressCheck.notPublic { throw Problem(code: .privateAddress, reason, field: "url") }
-        let status = reason.prefixMatch(of: /HTTP [0-9]{3}/).map { String($0.output) }
-        let isKeyRefused = status == "HTTP 401" || status == "HTTP 403"
-        throw Problem(code: isKeyRefused ? .keyRefused : .testFailed, status ?? "no answer, or a refusal")
+        if destination.problem(withSample: result, type: .test) != nil { throw problem(withFailed: result) }
+    }
+
+    private static var privateAddress: Problem { Problem(code: .privateAddress, AddressCheck.notPublic, field: "url") }
+
+    private static func problem(withFailed sample: SampleResult) -> Problem {
+        switch (sample.outcome, sample.verdict) {
+        case (.notPublic, _): return privateAddress
+        // The status does not explain a rate limit, or an event that an accepted request leaves out.
+        case (_, .slowDown), (_, .done): break
+        case (.response(let response), _):
+            let isKeyRefused = response.status == 401 || response.status == 403
+            return Problem(code: isKeyRefused ? .keyRefused : .testFailed, "HTTP \(response.status)")
+        default: break
+        }
+        return Problem(code: .testFailed, "no answer, or a refusal")
     }
 
     /// The text of a pull's failure quotes no body.
     static func problem(_ failure: PullFailure) -> Problem {
-        if failure.text.hasSuffix(AddressCheck.notPublic) {
-            return Problem(code: .privateAddress, AddressCheck.notPublic, field: "url")
-        }
+        if failure.isAddressNotPublic { return privateAddress }
         return Problem(code: failure.isKeyRefused ? .keyRefused : .testFailed, failure.text)
     }
 }

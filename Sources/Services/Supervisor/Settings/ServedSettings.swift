@@ -216,14 +216,11 @@ final class ServedSettings: ShopSettings {
             throw Problem(code: .fileChanged, "the configuration file has changes that rfmd has not applied")
         }
         let value = try save(configuration)
-        do {
-            _ = try ReloadClient.reload(getpid(), name: "daemon", isDaemon: true)
-        } catch  where error.text.hasPrefix(ReloadClient.rejection) {
+        // A reload that does not respond in time may still succeed. If it does not, the health says so.
+        if case .rejected(let failure)? = try? ReloadClient.reload(getpid(), name: "daemon", isDaemon: true) {
             try restore(text, at: path)
             try revert(value)
-            throw error
-        } catch {
-            // A reload that takes this long may still succeed. If it does not, the health says so.
+            throw failure
         }
         return value
     }
