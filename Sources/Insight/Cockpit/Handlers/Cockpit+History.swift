@@ -7,6 +7,13 @@ import Reporting
 import Rules
 
 extension Cockpit {
+    static let noHistory = Problem(
+        503, "no history is available", "only a running cockpit keeps a history, in cockpit.folder")
+
+    func readHistory<Result>(_ body: () throws(DatabaseFailure) -> Result) throws(Problem) -> Result {
+        do throws(DatabaseFailure) { return try body() } catch { throw .history(error) }
+    }
+
     /// Returns which days of the history were reconstructed, meaning computed afterwards from the orders because they
     /// were not recorded at the time. The result describes the first of a report's `sources`, or else the record.
     func reconstructedPast(_ sources: [RungSource] = []) throws(Problem) -> ReconstructedPast {

@@ -14,7 +14,7 @@ package struct Overview {
     var heldBackRefit: Double?
     /// These apply under any filter, because the figures of every selection may lack orders.
     var sourceAlerts: [Alerts.Alert] = []
-    var change: RevenueChange?
+    package var change: RevenueChange?
     /// The change in sales before refunds, if it takes the place of `change`.
     package var salesChange: RevenueChange?
     package var guests: GuestRevenue?
@@ -22,10 +22,10 @@ package struct Overview {
     package init(
         daily: DailyAggregates, record: DailyAggregates, period: Period, comparison: Period.Comparison,
         heldBackRefit: Double? = nil,
-        sourceAlerts: [Alerts.Alert] = [], change: RevenueChange? = nil
+        sourceAlerts: [Alerts.Alert] = []
     ) {
         (self.daily, self.record, self.period, self.comparison) = (daily, record, period, comparison)
-        (self.heldBackRefit, self.sourceAlerts, self.change) = (heldBackRefit, sourceAlerts, change)
+        (self.heldBackRefit, self.sourceAlerts) = (heldBackRefit, sourceAlerts)
     }
 
     /// A KPI and its past values.
