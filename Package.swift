@@ -325,7 +325,7 @@ let package = Package(
             "PullTests",
             [
                 "Model", "Codec", "SQLite", "Threads", "Telemetry", "HTTPClient", "SQLClient", "Intake", "Webhooks",
-                "Pull", "Worker", "LocalLog", "Reporting", "Settings", "Config", "Poller", "TestSupport",
+                "Pull", "Worker", "LocalLog", "Reporting", "Settings", "Config", "Poller", "TestSupport", "Disk",
             ]),
         tests("RulesTests", ["Rules", "Model", "SlowRules", "TestSupport"]),
         tests("EngineTests", ["CMemory", "Engine", "Rules", "Model", "TestSupport"]),

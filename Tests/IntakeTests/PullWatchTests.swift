@@ -13,7 +13,9 @@ private let minute: Int64 = 60_000
 private func mark(polledAt: Int64?, slowest: Int64 = 0) -> PullMark {
     var mark = PullMark()
     (mark.cursor, mark.slowest) = (polledAt, slowest)
-    mark.stage = polledAt.map { .polling(polledAt: $0) } ?? .firstPoll
+    mark.apply(.historyBegan(at: start, reread: .owed))
+    mark.apply(.historyEnded(at: start))
+    if let polledAt { mark.apply(.pollEnded(at: polledAt)) }
     return mark
 }
 

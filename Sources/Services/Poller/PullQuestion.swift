@@ -8,8 +8,32 @@ import Pull
 import Settings
 
 package struct PullQuestion {
+    /// Each state is a file's name. There is at most one open question, but earlier answers may still apply beside it.
+    private enum State {
+        case open
+        case answered(PullAnswer)
+    }
+
+    private enum Event {
+        case asked
+        case answered(PullAnswer)
+        /// The source is as it was, so nobody needs to answer.
+        case withdrawn
+        /// The reread to which the answer applies has ended.
+        case expired(PullAnswer)
+
+        /// The legal transitions. Nil stands for no file.
+        var transition: (from: State?, to: State?) {
+            switch self {
+            case .asked: (nil, .open)
+            case .answered(let answer): (.open, .answered(answer))
+            case .withdrawn: (.open, nil)
+            case .expired(let answer): (.answered(answer), nil)
+            }
+        }
+    }
+
     private let stem: String
-    private var openPath: String { "\(stem).question" }
 
     package init(_ plan: PullPlan) { stem = plan.fileStem }
 
@@ -17,31 +41,48 @@ package struct PullQuestion {
 
     /// Returns nil unless the pull is waiting for an answer.
     package func read() -> PullFailure? {
-        guard let bytes = try? SettingsLoader.contents(of: openPath) else { return nil }
+        guard let bytes = try? SettingsLoader.contents(of: path(of: .open)) else { return nil }
         return PullFailure(spelt: String(decoding: bytes, as: UTF8.self))
     }
 
     package func give(_ answer: PullAnswer) throws(TextFailure) {
-        if FileReplacement.rename(openPath, to: path(of: answer)) { return }
-        throw TextFailure(text: "cannot rename \(openPath): \(String(cString: strerror(errno)))")
+        if apply(.answered(answer)) { return }
+        let reason = String(cString: strerror(errno))
+        throw TextFailure(text: "cannot rename \(path(of: .open)): \(reason)")
     }
 
     // MARK: For the poller
 
-    var isOpen: Bool { access(openPath, F_OK) == 0 }
+    var isOpen: Bool { exists(.open) }
 
-    var answers: [PullAnswer] { PullAnswer.allCases.filter { access(path(of: $0), F_OK) == 0 } }
+    var answers: [PullAnswer] { PullAnswer.allCases.filter { exists(.answered($0)) } }
 
-    /// Returns false if the file cannot be written.
-    func ask(_ question: PullFailure) -> Bool {
-        FileReplacement.write(Array(question.spelling.utf8), to: openPath, via: "\(openPath).tmp", mode: 0o600) == nil
+    /// Replaces an open question. Returns false if the file cannot be written.
+    func ask(_ question: PullFailure) -> Bool { apply(.asked, text: question.spelling) }
+
+    func withdraw() { apply(.withdrawn) }
+
+    func forgetAnswers() { for answer in PullAnswer.allCases { apply(.expired(answer)) } }
+
+    // MARK: The files
+
+    /// Writes, renames or deletes the file. Returns false if that fails, as it does if the event's state is not there.
+    @discardableResult
+    private func apply(_ event: Event, text: String = "") -> Bool {
+        let (from, to) = event.transition
+        guard let target = to.map(path) else { return from.map { unlink(path(of: $0)) == 0 } ?? false }
+        if let from { return FileReplacement.rename(path(of: from), to: target) }
+        return FileReplacement.write(Array(text.utf8), to: target, via: "\(target).tmp", mode: 0o600) == nil
     }
 
-    func withdraw() { unlink(openPath) }
+    private func exists(_ state: State) -> Bool { access(path(of: state), F_OK) == 0 }
 
-    func forgetAnswers() { for answer in PullAnswer.allCases { unlink(path(of: answer)) } }
-
-    private func path(of answer: PullAnswer) -> String { "\(stem).\(answer.rawValue)" }
+    private func path(of state: State) -> String {
+        switch state {
+        case .open: "\(stem).question"
+        case .answered(let answer): "\(stem).\(answer.rawValue)"
+        }
+    }
 }
 
 extension PullFailure {

@@ -105,6 +105,12 @@ final class PullWriter {
         mark.sample = sample
     }
 
+    /// An event that the mark's state does not allow is a bug. It fails the pull, which then continues from its stored mark.
+    func apply(_ event: PullMark.Event) throws(PullFailure) {
+        if mark.apply(event) { return }
+        throw PullFailure("the pull's state does not allow the step \(event)", remedy: "please report this bug")
+    }
+
     func endOffset() throws(PullFailure) -> Int64 { try inLog(reader.range(of: input)).end }
 
     func offerMark() throws(PullFailure) {
@@ -171,10 +177,10 @@ final class PullWriter {
         }
         let verdict = Verdict(
             outcome: .unreadable, reason: "the shop answers with an error", due: retryTime(of: order.id))
-        let newRow = PulledOrderStore.Row(
-            state: .stale, digest: row?.digest ?? 0, dated: row?.dated ?? 0, placedAt: row?.placedAt ?? order.placedAt,
-            outcome: verdict.outcome, hasCounted: row?.hasCounted == true, reading: row?.reading ?? 0)
-        try onDisk(store.save(newRow, verdict, of: order.id, seen: sighting(reading), batch: nil))
+        var newRow = row ?? PulledOrderStore.Row()
+        newRow.placedAt = row?.placedAt ?? order.placedAt
+        newRow.outcome = verdict.outcome
+        try onDisk(store.save(newRow, after: .unreadable, verdict, of: order.id, seen: sighting(reading), batch: nil))
     }
 
     /// Notes an order in the file, and returns its record if it must be written.
@@ -206,24 +212,24 @@ final class PullWriter {
             try onDisk(store.save(seen: sighting(reading), reading: nil, of: order.id))
             return nil
         }
-        var state: PulledOrderStore.State = reading.purpose == .removal ? .removed : .current
-        if treatment == .backfillForNow { state = .stale }
+        var event: PulledOrderState.Event = reading.purpose == .removal ? .deleted : .read
+        if treatment == .backfillForNow { event = .postponed }
         if isUnchanged && verdict.outcome.isRetried {
             // A retry that fails again would only repeat its dead letter.
             verdict.needsRecord = false
         } else if verdict.outcome == .rejected && reading.purpose == .history && mark.reread == .owed && row != nil {
             // The reread that confirms this history writes the order, and one dead letter is enough.
-            (verdict.needsRecord, state) = (false, .stale)
+            (verdict.needsRecord, event) = (false, .postponed)
         }
         let dates = reading.dates(of: order, row)
         let hasCounted = verdict.outcome == .counts || row?.hasCounted == true && verdict.outcome != .cancelled
-        let newRow = PulledOrderStore.Row(
-            state: state, digest: digest, dated: verdict.needsRecord ? dates.dated : row?.dated ?? 0,
-            placedAt: order.placedAt,
-            outcome: verdict.outcome, hasCounted: hasCounted, reading: reading.id)
+        var newRow = row ?? PulledOrderStore.Row()
+        (newRow.digest, newRow.placedAt, newRow.reading) = (digest, order.placedAt, reading.id)
+        (newRow.outcome, newRow.hasCounted) = (verdict.outcome, hasCounted)
+        if verdict.needsRecord { newRow.dated = dates.dated }
         try onDisk(
             store.save(
-                newRow, verdict, of: order.id, seen: sighting(reading),
+                newRow, after: event, verdict, of: order.id, seen: sighting(reading),
                 batch: verdict.needsRecord ? mark.batch + 1 : nil))
         hasChanges = hasChanges || !isUnchanged || verdict.outcome != row?.outcome
         guard verdict.needsRecord else { return nil }

@@ -11,39 +11,26 @@ import SQLite
 final class PulledOrderStore {
     typealias Order = (id: String, placedAt: Int64?)
 
-    /// How the input relates to an order. The file holds these names.
-    enum State: String {
-        /// Nothing has to be written while the order keeps this digest.
-        case current
-        /// The order must be written again, even if it is unchanged.
-        case stale
-        /// A webhook about the trash has overridden the fetched order.
-        case overridden
-        /// The shop has deleted the order, and the input has the record that removes it.
-        case removed
-        /// The source no longer has the order, and it stays as it is.
-        case kept
-    }
-
     struct Row {
-        var state: State
-        var digest: Int64
+        /// It changes only through an event of `PulledOrderState`.
+        fileprivate(set) var state = PulledOrderState.initial
+        var digest: Int64 = 0
         /// The update time that rfmd got with the latest record.
-        var dated: Int64
+        var dated: Int64 = 0
         var placedAt: Int64?
-        var outcome: OrderOutcome
+        var outcome = OrderOutcome.unjudged
         /// Whether a record has made the order count, and none has cancelled it since.
-        var hasCounted: Bool
+        var hasCounted = false
         /// The latest reading that had the order with this digest.
-        var reading: Int64
+        var reading: Int64 = 0
 
-        var isUpToDate: Bool { state == .current || state == .removed }
+        var isUpToDate: Bool { state.isUpToDate }
         var mayCount: Bool { outcome == .counts || outcome == .unjudged }
     }
 
     // Conditions on a row.
     static let isNamed = "id NOT LIKE '\(PulledOrder.unnamedPrefix)%'"
-    static let isInSource = "state NOT IN ('removed', 'kept')"
+    static let isInSource = PulledOrderState.condition(\.isInSource)
     private static let mayCount = "outcome IN ('counts', 'unjudged')"
 
     private static let firstSchema = """
@@ -135,14 +122,15 @@ final class PulledOrderStore {
             mark.file = try identity(plan, limits: limits)
             if try !covers(stored, plan, limits: limits) {
                 try forgetDigests(afterBatch: 0)
-                (mark.pass, mark.reread) = (nil, .owed)
+                mark.apply(.fileLost)
             } else if batch > stored.batch {
                 try forgetDigests(afterBatch: stored.batch)
                 // Polls do not list an old order whose retry was lost, so it is looked up.
                 try database.run(
-                    "UPDATE orders SET due = dated WHERE batch > ? AND state = 'stale'", .number(stored.batch))
+                    "UPDATE orders SET due = dated WHERE batch > ? AND \(PulledOrderState.condition { $0 == .stale })",
+                    .number(stored.batch))
             }
-            if mark.source != stored.source { mark.restartHistory() }
+            if mark.source != stored.source { mark.apply(.sourceChanged) }
             if findsDeletions {
                 try database.execute("CREATE INDEX IF NOT EXISTS placed ON orders (placed)")
                 // Another shop would say of this shop's orders that they do not exist.
@@ -163,9 +151,18 @@ final class PulledOrderStore {
     }
 
     func forgetDigests(afterBatch batch: Int64) throws(DatabaseFailure) {
+        try apply(.recordLost, alsoSetting: "seen = 0", where: "batch > ?1", .number(batch))
+    }
+
+    /// Applies the event to those of the selected rows whose state allows it.
+    private func apply(
+        _ event: PulledOrderState.Event, alsoSetting assignments: String, where selection: String,
+        _ values: Database.Value...
+    ) throws(DatabaseFailure) {
         try database.run(
-            "UPDATE orders SET state = 'stale', seen = 0 WHERE batch > ? AND state IN ('current', 'removed')",
-            .number(batch))
+            "UPDATE orders SET \(event.assignment), \(assignments) WHERE (\(selection)) AND \(event.condition)",
+            all: values
+        ) { _ in }
     }
 
     func save(batch: Int64) throws(DatabaseFailure) {
@@ -179,18 +176,22 @@ final class PulledOrderStore {
             "SELECT state, digest, dated, placed, outcome, reading, has_counted FROM orders WHERE id = ?", .text(id)
         ) {
             Row(
-                state: State(rawValue: $0.text(0)) ?? .stale, digest: $0.number(1), dated: $0.number(2),
+                state: PulledOrderState(rawValue: $0.text(0)) ?? .initial, digest: $0.number(1), dated: $0.number(2),
                 placedAt: $0.isNull(3) ? nil : $0.number(3), outcome: OrderOutcome(rawValue: $0.text(4)) ?? .unjudged,
                 hasCounted: $0.number(6) == 1, reading: $0.number(5))
         }.first
     }
 
-    /// `batch` is the one that has the order's record, or nil if this reading writes none.
-    func save(_ row: Row, _ verdict: Verdict, of id: String, seen: Int64, batch: Int64?) throws(DatabaseFailure) {
+    /// Saves what a reading has found, and applies its event to the row's state. `batch` is the one that has the order's
+    /// record, or nil if this reading writes none.
+    func save(
+        _ row: Row, after event: PulledOrderState.Event, _ verdict: Verdict, of id: String, seen: Int64, batch: Int64?
+    ) throws(DatabaseFailure) {
         try database.run(
             "REPLACE INTO orders (id, state, digest, dated, placed, reading, seen, outcome, has_counted, net, reason, due, batch) "
                 + "VALUES (?1, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, coalesce(?, (SELECT batch FROM orders WHERE id = ?1), 0))",
-            .text(id), .text(row.state.rawValue), .number(row.digest), .number(row.dated), .optional(row.placedAt),
+            .text(id), .text(row.state.after(event).rawValue), .number(row.digest), .number(row.dated),
+            .optional(row.placedAt),
             .number(row.reading), .number(seen), .text(row.outcome.rawValue), .number(row.hasCounted ? 1 : 0),
             .number(verdict.net),
             verdict.reason.map { .text($0) } ?? Database.Value.none, .optional(verdict.due), .optional(batch))
@@ -218,9 +219,10 @@ final class PulledOrderStore {
 
     /// Notes that a webhook of this time overrides the order, unless a later record is known to have been written.
     func noteWebhook(about id: String, at time: Int64) throws(DatabaseFailure) {
-        try database.run(
-            "UPDATE orders SET state = 'overridden', dated = max(dated, ?1), due = ?1 "
-                + "WHERE id = ?2 AND (dated <= ?1 OR state NOT IN ('current', 'removed'))", .number(time), .text(id))
+        guard let row = try row(of: id) else { return }
+        try apply(
+            time < row.dated ? .olderWebhook : .webhook, alsoSetting: "dated = max(dated, ?1), due = ?1",
+            where: "id = ?2", .number(time), .text(id))
     }
 
     // MARK: Orders to look up
@@ -244,10 +246,14 @@ final class PulledOrderStore {
     /// Notes that the source no longer has these orders. `date` limits that to the older ones, and leaves out the cancelled
     /// ones, whose removal may have to be written again.
     func keepOrders(unseenSince time: Int64, placedBefore date: Int64? = nil) throws(DatabaseFailure) {
-        try database.run(
-            "UPDATE orders SET state = 'kept', due = NULL WHERE seen < ?1 AND \(Self.isInSource) "
-                + "AND (?2 IS NULL OR NOT \(Self.isNamed) OR placed < ?2 AND state <> 'overridden' AND outcome <> 'cancelled')",
-            .number(time), .optional(date))
+        guard let date else {
+            return try apply(.abandoned, alsoSetting: "due = NULL", where: "seen < ?1", .number(time))
+        }
+        // An order without an id cannot be looked up, however recent it is.
+        try apply(.abandoned, alsoSetting: "due = NULL", where: "seen < ?1 AND NOT \(Self.isNamed)", .number(time))
+        try apply(
+            .pruned, alsoSetting: "due = NULL", where: "seen < ?1 AND placed < ?2 AND outcome <> 'cancelled'",
+            .number(time), .number(date))
     }
 
     // MARK: Orders that count
@@ -276,7 +282,7 @@ final class PulledOrderStore {
     /// The later ones come first, because the earlier ones may have been pruned.
     func orders(near date: Int64, includingKept: Bool, limit: Int) throws(DatabaseFailure) -> [Order] {
         try orders(
-            "\(Self.mayCount) AND placed IS NOT NULL AND (?2 OR state <> 'kept') ORDER BY placed < ?1, abs(placed - ?1)",
+            "\(Self.mayCount) AND placed IS NOT NULL AND (?2 OR \(PulledOrderState.condition { $0 != .kept })) ORDER BY placed < ?1, abs(placed - ?1)",
             limit: limit,
             .number(date), .number(includingKept ? 1 : 0))
     }

@@ -199,7 +199,7 @@ final class SourcePoller {
         poll.undelayedTime += duration
         poll.slowestPart = max(poll.slowestPart, duration)
         runningPoll = poll.position == nil ? nil : poll
-        if poll.position == nil { finish(poll, &writer.mark) }
+        if poll.position == nil { try finish(poll, writer) }
     }
 
     /// A file that was lost lacks most orders until the reread has ended, so the former sample is the better one.
@@ -211,12 +211,11 @@ final class SourcePoller {
         sampledAt = now
     }
 
-    private func finish(_ poll: Poll, _ mark: inout PullMark) {
-        // A clock was ahead, so the polls may have missed orders.
-        if mark.cursor ?? .min > poll.readAt + plan.settings.overlap { mark.reread = .owed }
-        (mark.cursor, mark.slowest) = (poll.readAt, poll.slowestPart)
+    private func finish(_ poll: Poll, _ writer: PullWriter) throws(PullFailure) {
+        if writer.mark.cursor ?? .min > poll.readAt + plan.settings.overlap { try writer.apply(.clockWasAhead) }
+        (writer.mark.cursor, writer.mark.slowest) = (poll.readAt, poll.slowestPart)
         // A poll that an outage has interrupted lacks the orders of that outage, so it must not release the actions.
-        mark.stage = .polling(polledAt: clock.now() - (clock.elapsed() - poll.undelayedTime))
+        try writer.apply(.pollEnded(at: clock.now() - (clock.elapsed() - poll.undelayedTime)))
         polls.postpone(until: poll.undelayedTime + plan.settings.every)
     }
 
@@ -282,7 +281,7 @@ final class SourcePoller {
             }
         }
         if let next = try readPart(reading, since: nil, from: pass.position, writer) {
-            writer.mark.pass?.position = next
+            try writer.apply(.partRead(next: next))
         } else if !(writer.source is any DeletingSource) {
             // The rows that a query no longer returns keep counting, because tills archive them.
             try onDisk(writer.store.keepOrders(unseenSince: pass.beganAt))
@@ -296,15 +295,17 @@ final class SourcePoller {
     }
 
     private func beginPass(_ reading: Reading, _ writer: PullWriter) throws(PullFailure) -> PullMark.Pass {
-        let pass = PullMark.Pass(beganAt: reading.time)
-        (writer.mark.pass, lookedUpTo, wantsReread) = (pass, nil, false)
+        (lookedUpTo, wantsReread) = (nil, false)
         if reading.purpose == .history {
             // An edited query keeps the cursor, so that the orders since its last poll are live.
             writer.mark.cursor = writer.mark.cursor ?? reading.time
-            writer.mark.reread = try writer.endOffset() == 0 ? .done(at: clock.now()) : .owed
+            let isInputEmpty = try writer.endOffset() == 0
+            try writer.apply(.historyBegan(at: reading.time, reread: isInputEmpty ? .done(at: clock.now()) : .owed))
+        } else {
+            try writer.apply(.rereadBegan(at: reading.time))
         }
         try writer.offerMark()
-        return pass
+        return PullMark.Pass(beganAt: reading.time)
     }
 
     private func lookUpOrder(after id: String, in pass: PullMark.Pass, _ writer: PullWriter) throws(PullFailure) {
@@ -323,17 +324,17 @@ final class SourcePoller {
     }
 
     private func finishPass(_ purpose: Reading.Purpose, _ writer: PullWriter) throws(PullFailure) {
-        if purpose == .history && writer.mark.reread == .owed {
+        try writer.apply(purpose == .history ? .historyEnded(at: clock.now()) : .rereadEnded(at: clock.now()))
+        if writer.mark.reread == .owed {
             // The input already had records, and backfill cannot raise an order that one of them has refunded.
             // A reread therefore stays due, and writes everything live.
             try onDisk(writer.store.forgetDigests(afterBatch: 0))
         } else {
-            writer.mark.reread = .done(at: clock.now())
             question.forgetAnswers()
         }
-        (writer.mark.pass, writer.hasChanges, writer.mark.sample) = (nil, true, PullSample())
+        (writer.hasChanges, writer.mark.sample) = (true, PullSample())
         try writer.takeSample()
-        if purpose == .history { writer.mark.stage = .firstPoll } else { try showTally(writer) }
+        if purpose != .history { try showTally(writer) }
         ports.logger.notice(
             .pullCompleted, "all orders have been read",
             [

@@ -36,9 +36,10 @@ package struct PullMark: Equatable, Sendable {
     package var batch: Int64 = 0
     /// When the latest complete poll, or else the history, began.
     package var cursor: Int64?
-    package var stage = Stage.history
-    package var pass: Pass?
-    package var reread = Reread.owed
+    /// The stage, the pass and the reread change only through `apply` (PullMark+Transitions.swift).
+    package internal(set) var stage = Stage.history
+    package internal(set) var pass: Pass?
+    package internal(set) var reread = Reread.owed
     /// How long the slowest part of the latest complete poll took.
     package var slowest: Int64 = 0
     /// The date of the earliest order that was ever read.
@@ -50,9 +51,6 @@ package struct PullMark: Equatable, Sendable {
 
     package var hasHistory: Bool { stage != .history }
     package var polledAt: Int64? { if case .polling(let time) = stage { time } else { nil } }
-
-    /// Makes the history due again. The cursor stays, so that the orders since the last poll are live.
-    package mutating func restartHistory() { (stage, pass) = (.history, nil) }
 
     // MARK: Encoding (docs/development/formats/intake.md)
 

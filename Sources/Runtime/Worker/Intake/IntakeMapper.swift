@@ -68,7 +68,7 @@ final class IntakeMapper {
         var restarted: [String: PullMark] = [:]
         for (topic, mapper) in mappers {
             guard mapper.noteAnonymisedSwitch(now: now), var mark = watch.pullMarks[topic] else { continue }
-            mark.restartHistory()
+            mark.apply(.sourceChanged)
             restarted[topic] = mark
         }
         if !restarted.isEmpty { watch.notePulls(restarted, now: now) }
