@@ -119,6 +119,8 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
                 "a dispute is lost twice, and the win between them comes last",
                 [update(1, returned: nil), refund(20, 100), refund(25, 100), refund(22, 0)], 0
             ),
+            ("and the order has an exact total", [update(1), refund(20, 100), refund(25, 100), refund(22, 0)], 0),
+            ("a win follows a repeated loss", [update(1), refund(20, 100), refund(25, 100), refund(25, 0)], 100),
             (
                 "and the order has a lower bound",
                 [update(1, atLeast: 10), refund(20, 90), refund(25, 90), refund(22, 0)], 0
@@ -186,13 +188,33 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
         #expect(engine.totals() == [1, 5])
     }
 
-    @Test func theLatestOfThreeRecordsDecidesADisputeUnderAnExactTotal() throws {
-        let totals = try Merging.engine([update(1), refund(20, 100), refund(25, 100), refund(22, 0)]).totals()
-        withKnownIssue("a refund has one time, which an exact total needs") {
-            #expect(totals == [0, 0])
-        } matching: { _ in
-            totals == [1, 100]
+    /// The dispute is lost, won and lost again. The order's totals are exact, and the last is from when it was won.
+    @Test(arguments: [[], [1], [1, 23]] as [[Int64]])
+    func theLatestOfThreeRecordsDecidesADisputeUnderAnExactTotal(totals: [Int64]) throws {
+        let (dispute, updates) = ([refund(20, 100), refund(25, 100), refund(22, 0)], totals.map { update($0) })
+        for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
+            let records = order.map { dispute[$0] }
+            let sale = updates.isEmpty ? [Merging.event(.purchase, "b", "o", 100)] : updates
+            for events in [sale + records, records + sale] {
+                #expect(try Merging.engine(events).totals() == [0, 0], "\(order)")
+                // An id that has only the win and the second loss keeps no trace of the win, which the last total needs.
+                for count in 1..<events.count where totals.count < 2 {
+                    let engine = try merged(Array(events.prefix(count)), into: Array(events.dropFirst(count)))
+                    #expect(engine.totals() == [0, 0], "\(order), merged after \(count)")
+                }
+            }
         }
+    }
+
+    @Test func aMergeKeepsTheTimeOfARepeat() throws {
+        let engine = try merged([update(1), refund(20, 100)], into: [refund(25, 100)])
+        refund(22, 0).apply(to: engine)
+        #expect(engine.totals() == [0, 0])
+    }
+
+    @Test func theFifthEditionLetsAnEarlierWinUndoARepeatedLoss() throws {
+        let events = [update(1), refund(20, 100), refund(25, 100), refund(22, 0)]
+        #expect(try Merging.engine(events, rules: Merging.rules(edition: .fifth)).totals() == [1, 100])
     }
 
     @Test func theSecondEditionIgnoresALateTotal() throws {

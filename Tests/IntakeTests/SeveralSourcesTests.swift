@@ -113,6 +113,13 @@ import Worker
     }
     #endif
 
+    @Test func theLatestRecordOfADisputeDecides() throws {
+        var won = S.lostDispute(at: 6_000)
+        won.json = won.json.replacing("lost", with: "won")
+        let records = [S.lostDispute(at: 5_000), S.lostDispute(at: 7_000), won]
+        try expect(records, ["7 0 0"], first: [S.order(), S.charge()])
+    }
+
     @Test(arguments: ["Order", "OrderIdentity"]) func aGlobalIDNamesItsOrder(type: String) throws {
         let id = "gid://shopify/\(type)/600195"
         try expect([S.order(), S.tracked(order: id)], ["7 1 4295"], peak: 1)
@@ -473,6 +480,7 @@ import Worker
         var report = SaleReport(role: .payments, shop: "a/b", id: "de-ch_1", occurredAt: 5)
         (report.ownID, report.numbers, report.references, report.returned) = ("ch_1", ["1", "小满"], ["pi_1"], 3)
         (report.liveTime, report.isAnonymous, report.hasFailed, report.hasRepeatBuyer) = (4, true, true, true)
+        report.changes = [.init(key: 1, time: 6), .init(key: 2, time: 6, refund: 9, repeatedAt: 8)]
         let ledger = SaleLedger()
         let sale = ledger.add(report) { _ in false }.sale
         let restarted = SaleLedger()

@@ -77,17 +77,20 @@ class Order:
         else:
             self.refunds += self.own(event)
 
-    def revise_refund(self, event):
-        """Replaces the refund with this event's id, if `revises` says so. Returns whether it did."""
+    def revise_refund(self, event, repeated_at):
+        """Replaces the refund with this event's id, if `revises` says so. Returns whether it did. If the refund was
+        repeated after this reversal, that repeat has deducted it again."""
         position = self.positions.get(event.event_id)
         if position is None:
             return False
         time, units = self.taken[position]
         if not revises(event, time, units):
-            # A repeat moves the refund to its own time if the order has updates, but no total that could include it.
-            if self.standing is not None and (self.told is None or self.is_lower_bound and time > self.told[0]):
-                self.taken[position] = (max(time, event.time), units)
             return False
+        if units and repeated_at > event.time:
+            self.taken[position] = (repeated_at, units)
+            if self.standing is not None:
+                self.restate()
+            return True
         self.taken[position] = (time, 0)
         self.refunds -= units
         self.add_refund(event)
@@ -254,6 +257,7 @@ class Customer:
     left: list = field(default_factory=list)       # those that are forgotten and count
     waiting: list = field(default_factory=list)    # refunds whose order is not known, and when each was read
     ids: set = field(default_factory=set)          # (kind, order, event) ids that were given
+    refunded_at: dict = field(default_factory=dict)  # the latest record of each refund that is no reversal
     clicks: list = field(default_factory=list)     # the instant from which each click's age runs
     click_ids: dict = field(default_factory=dict)  # when a click with this id was last accepted
     rungs: dict = field(default_factory=dict)

@@ -8,6 +8,8 @@ import argparse
 import json
 import sys
 from collections import Counter
+from copy import copy
+from math import inf
 
 from business_days import DAY, days_of, to_datetime
 from configuration import configure
@@ -252,13 +254,21 @@ class Oracle:
 
     def _refund(self, customer, event):
         order = customer.orders.get(event.order_id)
-        if self._again(customer, event):
+        key, is_known = (event.order_id, event.event_id), self._again(customer, event)
+        repeated_at = customer.refunded_at[key] if is_known else -inf
+        customer.refunded_at[key] = repeated_at if event.amount == 0 else max(repeated_at, event.time)
+        if is_known:
             if order is not None:
-                return order.revise_refund(event)
+                return order.revise_refund(event, repeated_at)
             revised = [(r, read) for r, read in customer.waiting if revises(event, r.time, r.amount)
                        and (r.order_id, r.event_id) == (event.order_id, event.event_id)]
             if not revised:
                 return False
+            if revised[0][0].amount and repeated_at > event.time:
+                again = copy(revised[0][0])
+                again.time = repeated_at
+                customer.waiting[customer.waiting.index(revised[0])] = (again, revised[0][1])
+                return True
             customer.waiting.remove(revised[0])
         if order is not None:
             order.add_refund(event)

@@ -23,6 +23,18 @@ class RefundWorkload:
                           "occurred_at": stamp(PLACED), "imported": self.random.random() < 0.3,
                           "currency": usual if self.random.random() < 0.93 else "EUR", **self._news()}
                 self.lines.append(json.dumps(record).encode() + b"\n")
+        for customer in range(300):
+            self._dispute(f"d{customer}")
+
+    def _dispute(self, customer: str) -> None:
+        """Sends one refund often enough that its repeats and its reversals overtake each other."""
+        records = [{"type": "refund", "event_id": "a", "amount": self.random.choice(["0", "20", "20"]),
+                    "occurred_at": stamp(PLACED + 1000 * self.random.randrange(5))} for _ in range(4)]
+        for number in range(2):
+            records.insert(self.random.randint(0, len(records)), {"event_id": f"e{number}", **self._news()})
+        for news in records:
+            record = {"customer_id": customer, "order_id": "o", "occurred_at": stamp(PLACED), "currency": "EUR", **news}
+            self.lines.append(json.dumps(record).encode() + b"\n")
 
     def _news(self) -> dict:
         choose, kind = self.random.choice, self.random.random()

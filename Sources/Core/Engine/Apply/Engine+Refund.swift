@@ -12,9 +12,9 @@ extension Engine {
         var applied = entry(.appliedEvent, key: eventKey, time: input.occurredAt, value: Int64(bitPattern: orderKey))
         // A repeated event is a duplicate even if its time has changed. Otherwise it would be deducted twice.
         if hasAppliedEvent(eventKey, row, where: { $0.isRefund(eventKey, of: orderKey) }),
-            !removeRevisedRefund(input, row)
+            let outcome = reviseRefund(input, row)
         {
-            return .duplicate
+            return outcome
         }
         let amount = input.amount == nil ? PendingAmount(0, .base) : pendingAmount(input)
         let order = find(.order, orderKey, row)
@@ -58,35 +58,51 @@ extension Engine {
         find(.lowerBound, of: order, row) != nil || time > liveTime(of: order, row) ?? .min
     }
 
-    /// Removes the stored refund that `input` revises, and gives its amount back to the order. Returns false if `input`
-    /// only repeats that refund.
+    /// Compares `input` with the stored refund of its id. If `input` wins, it removes that refund, gives its amount back
+    /// to the order, and returns nil. Otherwise it returns the outcome of `input`.
     @inline(never)
-    private func removeRevisedRefund(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
+    private func reviseRefund(_ input: EngineInput, _ row: UnsafeMutablePointer<CustomerRow>) -> Outcome? {
         let (key, event, entries) = (orderKey(input), eventKey(input), store.entries(of: row))
         guard rules.edition >= .third, let index = entries.firstIndex(where: { $0.isRefund(event, of: key) }) else {
-            return false
+            return .duplicate
         }
-        let refund = entries[index]
+        let (refund, zone) = (entries[index], rules.constants.zone)
         let pending = entries.firstIndex {
             $0.kind == .pendingRefund && $0.key == key && $0.pendingID == refund.payload
         }
-        let isZero = (input.paid?.pointee.units ?? input.amount) == 0
-        guard refund.isRevised(at: input.occurredAt, toZero: isZero, pending: pending.map { entries[$0] }) else {
-            if input.occurredAt > refund.time && canAdvance(refund, of: key, row) {
-                entries[index].setTime(input.occurredAt, zone: rules.constants.zone)
+        let repeated = entries.firstIndex { $0.isRepeat(of: refund) }
+        let stored = refund.revision(
+            pending: pending.map { entries[$0] }, repeatedAt: repeated.map { entries[$0].time })
+        let new = RefundRevision(time: input.occurredAt, isZero: (input.paid?.pointee.units ?? input.amount) == 0)
+        if let stored, new.replaces(stored) {
+            changeRefunds(of: key, row) {
+                // Removing an entry moves the last one, so the higher index goes first.
+                for position in [index, pending, repeated].compactMap(\.self).sorted(by: >) { remove(position, row) }
             }
-            return false
+            return nil
+        }
+        guard rules.edition >= .sixth else {
+            if new.time > refund.time && canAdvance(refund, of: key, row) {
+                entries[index].setTime(new.time, zone: zone)
+            }
+            return .duplicate
+        }
+        guard let kept = stored?.outlasting(new), kept != stored else { return .duplicate }
+        if let time = kept.repeatedAt {
+            let entry = refund.repeated(at: time, zone: zone)
+            if let repeated { entries[repeated] = entry } else { append(entry, row) }
+            return .duplicate
         }
         changeRefunds(of: key, row) {
-            // Removing an entry moves the last one, so the higher index goes first.
-            for position in [index, pending].compactMap(\.self).sorted(by: >) { remove(position, row) }
+            entries[index].setTime(kept.time, zone: zone)
+            if let repeated { remove(repeated, row) }
         }
-        return true
+        return pending == nil ? .accepted : .unmatchedRefund
     }
 
-    /// Returns true if a refund may take the time of its repeat, so that a reversal from between the two cannot win. An
-    /// exact total from between them would include the refund, which would then be deducted twice. The order's updates
-    /// must therefore show that its source states no exact totals.
+    /// Before the sixth edition, a refund has only one time. Returns true if it may take that of its repeat, so that a
+    /// reversal from between the two cannot win. An exact total from between them would include the refund, which would
+    /// then be deducted twice. The order's updates must therefore show that its source states no exact totals.
     private func canAdvance(_ refund: Entry, of order: UInt64, _ row: UnsafeMutablePointer<CustomerRow>) -> Bool {
         guard let total = statedTotal(of: order, row) else { return find(.latest, of: order, row) != nil }
         return total.isLowerBound && refund.time > total.until

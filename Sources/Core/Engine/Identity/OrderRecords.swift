@@ -10,6 +10,17 @@ struct OrderRecords {
         var applied: Entry
         /// The `pendingRefund` entry while the order is unknown, with its rate if it has one.
         var pending: (entry: Entry, rate: ExchangeRate?)?
+        var repeatedAt: Int64?
+
+        var revision: RefundRevision? { applied.revision(pending: pending?.entry, repeatedAt: repeatedAt) }
+
+        /// Takes the times that follow from another record of this refund, which has lost against it.
+        mutating func outlast(_ other: Refund) {
+            guard let lost = other.revision, let kept = revision?.outlasting(lost) else { return }
+            // The caller sets the local days of all merged entries, so any zone will do.
+            applied.setTime(kept.time, zone: ZoneTable.utc.calendar)
+            repeatedAt = kept.repeatedAt
+        }
     }
 
     private(set) var order: Entry?
@@ -51,8 +62,13 @@ struct OrderRecords {
                 marks.formUnion(entry.flags.intersection(Entry.updateMarks))
                 if entry.flags.contains(.hasReturned) { returned = RefundTotal.Stated(entry) }
             case .appliedEvent where entry.isRefund: refunds.append(Refund(applied: entry))
-            case .appliedEvent: lines.append(entry)
-            case .pendingRefund, .click, .warning, .downgrade: break
+            case .appliedEvent where entry.flags.contains(.line): lines.append(entry)
+            case .appliedEvent, .pendingRefund, .click, .warning, .downgrade: break
+            }
+        }
+        for entry in entries where entry.flags == .repeatTime {
+            if let index = refunds.firstIndex(where: { entry.isRepeat(of: $0.applied) }) {
+                refunds[index].repeatedAt = entry.time
             }
         }
         guard order == nil else { return }
@@ -71,7 +87,8 @@ struct OrderRecords {
     /// The number of entries that count towards a customer's limit.
     var entryCount: Int {
         let updates = Set([latest, returned?.until].compactMap(\.self)).count + (liveTime == nil ? 0 : 1)
-        return (order == nil ? 0 : 1) + updates + lines.count + refunds.count + refunds.count { $0.pending != nil }
+        let ofRefunds = refunds.count + refunds.count { $0.pending != nil } + refunds.count { $0.repeatedAt != nil }
+        return (order == nil ? 0 : 1) + updates + lines.count + ofRefunds
     }
 
     // MARK: Union
@@ -175,9 +192,7 @@ struct OrderRecords {
             if let own = order, first < own.time { order?.backdate(to: first) }
         }
         lines += newLines
-        if edition >= .third { removeRefunds(revisedBy: other) }
-        let known = Set(refunds.map(\.applied.eventTag))
-        let newRefunds = other.refunds.filter { !known.contains($0.applied.eventTag) }
+        let newRefunds = reviseRefunds(by: other.refunds, edition)
         refunds += order == nil ? newRefunds : newRefunds.map(matched)
         if let theirs = other.returned, let latest, theirs.until < latest {
             if edition >= .third ? theirs.supersedes(returned) : theirs.until > returned?.until ?? .min {
@@ -203,13 +218,23 @@ struct OrderRecords {
         order = united
     }
 
-    private mutating func removeRefunds(revisedBy other: OrderRecords) {
-        let theirs = Dictionary(other.refunds.map { ($0.applied.eventTag, $0) }) { first, _ in first }
-        refunds.removeAll { own in
-            guard let revision = theirs[own.applied.eventTag] else { return false }
-            let isZero = revision.applied.refundedUnits(pending: revision.pending?.entry) == 0
-            return own.applied.isRevised(at: revision.applied.time, toZero: isZero, pending: own.pending?.entry)
+    /// Removes the refunds that `others` replace, and returns those of `others` that this order then lacks.
+    private mutating func reviseRefunds(by others: [Refund], _ edition: Edition) -> [Refund] {
+        var others = others
+        let positions = Dictionary(others.indices.map { (others[$0].applied.eventTag, $0) }) { first, _ in first }
+        for index in refunds.indices.reversed() where edition >= .third {
+            guard let position = positions[refunds[index].applied.eventTag], let own = refunds[index].revision
+            else { continue }
+            let other = others[position]
+            if (other.revision ?? RefundRevision(time: other.applied.time, isZero: false)).replaces(own) {
+                let replaced = refunds.remove(at: index)
+                if edition >= .sixth { others[position].outlast(replaced) }
+            } else if edition >= .sixth {
+                refunds[index].outlast(other)
+            }
         }
+        let known = Set(refunds.map(\.applied.eventTag))
+        return others.filter { !known.contains($0.applied.eventTag) }
     }
 
     /// Keeps what the engine keeps of a version that has lost: its time if it is live and an import has won, the larger
@@ -235,7 +260,7 @@ struct OrderRecords {
         let amount = PendingAmount(value: entry.value, rates: Limits.paidRates) ?? PendingAmount(0, .base)
         applied.deducted = entry.flags.contains(.voided) ? nil : amount.units(at: paid?.rate, own: rate, places: places)
         applied.flags.remove(.inactive)
-        return Refund(applied: applied)
+        return Refund(applied: applied, repeatedAt: refund.repeatedAt)
     }
 
     private var refundTotal: RefundTotal { refunds.reduce(into: RefundTotal(returned)) { $0.add($1.applied) } }
@@ -290,6 +315,9 @@ struct OrderRecords {
                 entries.append(entry)
             }
             entries.append(refund.applied)
+            if let time = refund.repeatedAt {
+                entries.append(refund.applied.repeated(at: time, zone: engine.rules.constants.zone))
+            }
         }
         return entries + records.lines
     }

@@ -94,6 +94,8 @@ extension Engine {
         var hasOrder = false
         /// True if the event itself is stored.
         var hasEvent = false
+        /// True if the event is a later repeat of a stored refund, whose time the edition keeps.
+        var isLaterRepeat = false
         /// The number of pending refunds for the order.
         var pendingRefunds = 0
         /// True if the order is probably one that was rolled up.
@@ -111,14 +113,16 @@ extension Engine {
         var notesOutdatedUpdates = false
 
         /// Returns the net number of entries that the event adds. This mirrors `applyPurchase`, `applyRefund`,
-        /// `applyClick` and `applyOrderState`, but may overestimate when an order is reopened or imported.
+        /// `applyClick` and `applyOrderState`, but may overestimate when an order is reopened or imported, or a
+        /// refund is repeated.
         func added(by input: EngineInput, _ isInsideWindows: Bool) -> Int {
             switch input.kind {
             case .purchase:
                 if isLikelyRolledUp || orderStates > 0 || (input.addsToOrder && hasEvent) { return 0 }
                 if !hasOrder && !isInsideWindows { return -pendingRefunds }
                 return (hasOrder ? 0 : 1 - pendingRefunds + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
-            case .refund: return hasEvent ? 0 : hasOrder ? 1 : isInsideWindows ? 2 : 0
+            case .refund where hasEvent: return isLaterRepeat ? 1 : 0
+            case .refund: return hasOrder ? 1 : isInsideWindows ? 2 : 0
             case .click: return input.clickDeduplication == 0 || hasEvent ? 0 : 1
             case .pendingOrder, .profile: return 0
             case .order:
@@ -155,7 +159,9 @@ extension Engine {
             case .order: if entry.key == order { existing.hasOrder = true }
             case .pendingRefund: if entry.key == order { existing.pendingRefunds += 1 }
             case .appliedEvent where input.kind == .refund:
-                if entry.isRefund(event, of: order) { existing.hasEvent = true }
+                guard entry.isRefund(event, of: order) else { break }
+                existing.hasEvent = true
+                existing.isLaterRepeat = rules.edition >= .sixth && input.occurredAt > entry.time && input.amount != 0
             case .appliedEvent: if input.kind == .purchase && entry.isLine(event) { existing.hasEvent = true }
             case .orderState where entry.key == order:
                 existing.orderStates += 1

@@ -1,12 +1,29 @@
-// Decides whether a refund replaces an earlier record with the same event id, as when a lost dispute is won after all.
+// Decides which of the records with one event id is a refund's current one, as when a lost dispute is won after all.
 
-package enum RefundRevision {
-    /// The time of a refund in ms, and whether its amount is 0.
-    package typealias Refund = (time: Int64, isZero: Bool)
+package struct RefundRevision: Equatable {
+    /// The time in ms from which the refund has had its amount. An order's total from then on includes it.
+    package var time: Int64
+    /// The time of a later record that has only repeated the refund. A reversal must be at least that late.
+    package var repeatedAt: Int64?
+    package let isZero: Bool
 
-    /// One of the two amounts must be 0, and `new` must be the later one. The amount 0 wins a tie. A repeated 0 counts
+    package init(time: Int64, repeatedAt: Int64? = nil, isZero: Bool) {
+        (self.time, self.repeatedAt, self.isZero) = (time, repeatedAt, isZero)
+    }
+
+    private var latest: Int64 { repeatedAt ?? time }
+
+    /// One of the two amounts must be 0, and this must be the later one. The amount 0 wins a tie. A repeated 0 counts
     /// too, so that a record from between the two cannot undo it.
-    package static func replaces(_ old: Refund, with new: Refund) -> Bool {
-        new.time == old.time ? new.isZero && !old.isZero : new.time > old.time && (old.isZero || new.isZero)
+    package func replaces(_ old: RefundRevision) -> Bool {
+        latest == old.latest ? isZero && !old.isZero : latest > old.latest && (old.isZero || isZero)
+    }
+
+    /// Returns this revision, which has won against `other`, with what `other` says about its times. If a reversal lies
+    /// between a refund and its repeat, it is the repeat that has deducted the amount again.
+    package func outlasting(_ other: RefundRevision) -> RefundRevision {
+        if isZero { return self }
+        if other.isZero { return other.time < time ? self : RefundRevision(time: latest, isZero: false) }
+        return other.latest > latest ? RefundRevision(time: time, repeatedAt: other.latest, isZero: false) : self
     }
 }

@@ -151,7 +151,10 @@ extension Sale {
     private static func fields(of report: SaleReport) -> [[String]] {
         let words = [report.role.rawValue, report.status.rawValue, report.overlap.rawValue]
         let numbers = [report.occurredAt, report.updatedAt, report.amount, report.earlierAmount, report.returned]
-        let changes = report.changes.map { "\($0.key) \($0.time)" + ($0.refund.map { " \($0)" } ?? "") }
+        let changes = report.changes.map { change in
+            "\(change.key)"
+                + [change.time, change.refund, change.repeatedAt].compactMap(\.self).map { " \($0)" }.joined()
+        }
         return [
             words + flags.filter { report[keyPath: $0.path] }.map(\.word), [report.shop], [report.id],
             report.ownID == report.id ? [] : [report.ownID], report.numbers, report.references, [report.currency],
@@ -188,7 +191,9 @@ extension Sale {
         for flag in flags where words.contains(flag.word) { report[keyPath: flag.path] = true }
         for change in fields[8].map({ $0.split(separator: " ") }) {
             guard change.count >= 2, let key = UInt64(change[0]), let time = number(change[1]) else { return nil }
-            report.changes.append(.init(key: key, time: time, refund: change.dropFirst(2).first.flatMap(number)))
+            let (refund, repeatedAt) = (change.dropFirst(2).first, change.dropFirst(3).first)
+            report.changes.append(
+                .init(key: key, time: time, refund: refund.flatMap(number), repeatedAt: repeatedAt.flatMap(number)))
         }
         return report
     }

@@ -15,6 +15,10 @@ package struct SaleReport: Equatable, Sendable {
         var time: Int64
         /// Nil for a refund of everything, and 0 for a line.
         var refund: Int64?
+        /// It is stored after the amount, so a refund of everything has none.
+        var repeatedAt: Int64?
+
+        var revision: RefundRevision { RefundRevision(time: time, repeatedAt: repeatedAt, isZero: refund == 0) }
     }
 
     package var role: SaleRole
@@ -126,8 +130,12 @@ package struct SaleReport: Equatable, Sendable {
     private mutating func add(_ change: Change, of record: SaleReport) {
         if let index = changes.firstIndex(where: { $0.key == change.key }) {
             // A dispute that is won after all repeats its refund with an amount of 0, and may be lost again.
-            let old = (time: changes[index].time, isZero: changes[index].refund == 0)
-            if RefundRevision.replaces(old, with: (change.time, change.refund == 0)) { changes[index] = change }
+            if change.revision.replaces(changes[index].revision) {
+                changes[index] = change
+            } else if changes[index].refund != nil {
+                let kept = changes[index].revision.outlasting(change.revision)
+                (changes[index].time, changes[index].repeatedAt) = (kept.time, kept.repeatedAt)
+            }
         } else if changes.count < Self.maxChanges {
             changes.append(change)
             if record.status == .counts && status == .counts {
