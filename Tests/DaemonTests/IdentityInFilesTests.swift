@@ -55,6 +55,23 @@ import Testing
         return (try orderCounts(try explorer.text("/v1/customers.ndjson")), explorer.log)
     }
 
+    /// The requests have no time, so they take that of the first dated record, or else the end of the replay.
+    @Test(arguments: [true, false]) func replayDatesTheRequestsThatAFileBeginsWith(hasOrder: Bool) throws {
+        let lines = [
+            #"{"type":"merge","customer_id":"old","into":"new"}"#, #"{"type":"erase","customer_id":"gone"}"#,
+            #"{"type":"purchase","event_id":"e","order_id":"o","customer_id":"old","amount":"5","occurred_at":"2025-03-01T10:00:00Z"}"#,
+        ]
+        _ = try folder.write(lines.prefix(hasOrder ? 3 : 2).joined(separator: "\n"), to: "undated.ndjson")
+        let run = try rfmd("replay --config shop.yaml --until 2025-03-02T10:00:00Z undated.ndjson")
+        let events = try run.outputText.split(separator: "\n").map { line in
+            let event = try JSONSerialization.jsonObject(with: Data(line.utf8)) as? [String: Any] ?? [:]
+            return ["type", "subject", "time"].compactMap { event[$0] as? String }.joined(separator: " ")
+        }
+        let time = "2025-03-0\(hasOrder ? 1 : 2)T10:00:00.000Z"
+        #expect(events.prefix(2) == ["rfm.customer.merged.v1 old \(time)", "rfm.customer.erased.v1 gone \(time)"])
+        #expect(events.dropFirst(2).allSatisfy { $0.hasSuffix(" new \(time)") } && (events.count > 2) == hasOrder)
+    }
+
     @Test func replayMergesAndErasesCustomers() throws {
         let run = try rfmd("replay --config shop.yaml events.ndjson --state state.ndjson")
         #expect(run.status == 0, "\(run.errorText)")

@@ -18,6 +18,8 @@ final class OfflineRouter {
     private let json = ByteBuffer()
     /// The latest event time so far, in ms. It is used as the timestamp for file records that have none.
     private var latestTime = Int64.min
+    /// The merges and erasures that a file begins with. They have no time yet, so they are not announced yet.
+    private var undatedRequests: [(record: ControlRecord, customer: [UInt8], isMuted: Bool)] = []
 
     /// Returns nil if neither `identity` nor `erasure` is configured.
     init?(
@@ -50,6 +52,8 @@ final class OfflineRouter {
         }
         let events = events.filter { $0.kind == .erase || $0.time ?? .min <= cutoff ?? .max }
         for case let time? in events.map(\.time) { latestTime = max(latestTime, min(time, context.wallTime)) }
+        let knownTime = context.timestamp ?? (latestTime == .min ? applier.engine.clock : latestTime)
+        if let knownTime { announceUndatedRequests(at: knownTime, context) }
         var disposition: Disposition? = .skipped
         var states: [Handover] = []
         func handle(_ output: CustomerRouter.Output) {
@@ -64,7 +68,12 @@ final class OfflineRouter {
                 if record.kind == .eraseSpellings { return }
                 if disposition != nil { disposition = .control }
                 if let time = record.time { record.time = min(time, cutoff ?? .max, context.wallTime) }
-                states += self.apply(record, customer, context, isMuted: mutesBackfill && isBackfill, collector)
+                let isMuted = mutesBackfill && isBackfill
+                if knownTime == nil && record.announcesUnknown {
+                    undatedRequests.append((record, customer, isMuted))
+                    record.announcesUnknown = false
+                }
+                states += self.apply(record, customer, context, isMuted: isMuted, collector)
             }
         }
         let receivedAt = context.timestamp ?? max(latestTime, Limits.earliestTime)
@@ -75,6 +84,16 @@ final class OfflineRouter {
         // As in the daemon, the orders of an erased customer become anonymous.
         for id in router.takeChanges().erasedIDs { _ = owners.forget(id) }
         return rejection.map { .rejected($0) } ?? disposition
+    }
+
+    /// Announces the requests that a file began with. Their ids are no customers, so a second run changes no state.
+    func announceUndatedRequests(at time: Int64, _ context: RecordContext) {
+        if undatedRequests.isEmpty { return }
+        var context = context
+        context.timestamp = time
+        for (record, customer, isMuted) in exchange(&undatedRequests, with: []) {
+            _ = apply(record, customer, context, isMuted: isMuted, nil)
+        }
     }
 
     /// Applies a control record (an erasure or one step of a merge) to the engine. Returns the state of any customer

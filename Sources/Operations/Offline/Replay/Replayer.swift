@@ -94,6 +94,8 @@ package final class Replayer {
     }
 
     package func finish(until: Int64?) {
+        let context = RecordContext(input: 0, key: nil, timestamp: nil, wallTime: now)
+        router?.announceUndatedRequests(at: until ?? now, context)
         watch?.catchUp(to: until)
         applyAnnouncements()
         finishSlice(advancingTo: until)
