@@ -144,6 +144,41 @@ import Testing
         #expect(try consents(of: "ANN@b.org", "native", records).last == expected)
     }
 
+    private static func purchase(of id: String) -> String {
+        #"{"type":"purchase","event_id":"eNUMBER","order_id":"oNUMBER","customer_id":"\#(id)","amount":"5","occurred_at":DAY}"#
+    }
+
+    /// The second spelling begins with the ledger's grant, which shows that Ann has once opted out.
+    @Test func noImpliedGrantCountsAfterARefusalThatTheLedgerHasLifted() throws {
+        let records = [
+            Self.profile(Self.ann, "false", id: Self.ann), Self.profile(Self.ann, "true", id: Self.ann),
+            Self.profile(Self.work, "implied", id: "ANN@b.org"),
+        ]
+        #expect(try consents(of: "ANN@b.org", "native", records) == ["unknown"])
+    }
+
+    /// The address is an alias, so Ann's opt-in goes to her account.
+    @Test func aLiftedRefusalDoesNotReturnWithTheSpellingThatUnsubscribed() throws {
+        let records = [
+            Self.profile(Self.ann, nil, #","also":["\#(Self.ann)"]"#),
+            #"{"type":"feedback","feedback":"unsubscribed","customer_id":"ANN@b.org","occurred_at":DAY}"#,
+            Self.profile(Self.ann, "true", id: Self.ann), Self.purchase(of: "ANN@b.org"),
+        ]
+        #expect(try consents(of: "ANN@b.org", "native", records) == ["granted"])
+    }
+
+    /// The erasure removes the opt-in, but the opt-out that it has lifted stays lifted. One that stood still stands.
+    @Test(arguments: [("true", "unknown"), ("implied", "refused")])
+    func aLiftedRefusalOfAnAliasDoesNotReturnAfterAnErasure(grant: String, expected: String) throws {
+        let records = [
+            Self.profile(nil, "false", id: "g1"), #"{"type":"merge","customer_id":"g1","into":"7","occurred_at":DAY}"#,
+            Self.profile(nil, grant, id: "g1"), #"{"type":"erase","customer_id":"7","occurred_at":DAY}"#,
+            Self.purchase(of: "g1"),
+        ]
+        let settings = "identity: {}\nerasure: { within: 30d }"
+        #expect(try consents(of: "g1", "native", records, settings: settings).last == expected)
+    }
+
     @Test func aNewAddressWithdrawsTheActionThatIsOnItsWay() throws {
         let settings = """
             tags: [{ name: asked, when: "has(customer.region)" }]

@@ -73,6 +73,12 @@ extension Engine {
         guard rules.edition >= .second, let history = table.withID(ordinal, { contactMemory?.recall($0) }) else {
             return 0
         }
+        // The memory holds a grant only if it has lifted a refusal, and after any refusal an implied grant never counts.
+        // The refusal's time is not kept. An erasure ends this effect of a lifted refusal.
+        if rules.edition >= .sixth && history.erasedAt == .min {
+            let lifted = history.statements.filter { !$0.isRefusal }
+            adopt(lifted.map { .init($0.consent, at: Limits.earliestTime, isRefusal: true) }, ordinal)
+        }
         adopt(history.inForce, ordinal)
         for entry in history.entries { playbookStates[ordinal].entries.addUnlessKnown(entry) }
         return history.statements.count + history.entries.count

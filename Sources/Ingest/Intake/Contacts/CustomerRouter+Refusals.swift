@@ -71,6 +71,20 @@ extension CustomerRouter {
         apply(refusals(of: [id] + (book[id]?.addresses ?? [])), toCustomer: survivor, event, emit)
     }
 
+    /// Returns true for the order with which an erased id may return, and for a new spelling of an address.
+    func isNewToShard(_ event: RecordMapper.Event) -> Bool {
+        if event.customer.respelledAddress != nil && book[Array(event.customer)] == nil { return true }
+        return event.isOrder && !erased.isEmpty && isGone(Array(event.customer))
+    }
+
+    /// Sends the grants in the ledger to the shard of an id that is about to become a customer. That shard may remember
+    /// a refusal of the id, but the grant that lifted it went to the person's shard.
+    func passLiftingGrants(_ event: RecordMapper.Event, _ emit: (Output) -> Void) {
+        guard let history = ledger.recall(event.customer) else { return }
+        let grants = ContactHistory(statements: history.statements.filter { !$0.isRefusal }, erasedAt: history.erasedAt)
+        sendToShard(grants, of: Array(event.customer), event, emit)
+    }
+
     /// Keeps the refusals in an event that is dropped because its id was erased. The person may return or have returned,
     /// and others may use the address.
     func keepRefusals(ofErased event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
