@@ -46,8 +46,23 @@ class ConsentOracle(IdentityOracle):
         is_erased = name in self.people.erasures and self.people.erasure_of(name).returned_at is None
         if event.attributes and name not in self.addresses and name not in self.people.merged_into and not is_erased:
             event.customer_id = plain(name)
-            self.reached["unsubscribe in a new spelling"] += event.customer_id != name
+            event.is_respelled = event.customer_id != name
+            self.reached["unsubscribe in a new spelling"] += event.is_respelled
         return event
+
+    def _admits(self, name: str, event: Event) -> bool:
+        """A new spelling, or an id that returns, does not begin with a refusal that has been lifted."""
+        erasure = self.people.erasure_of(name)
+        is_new_spelling = name != plain(name) and name not in self.addresses and name not in self.people.merged_into
+        is_new = is_new_spelling or erasure is not None and erasure.returned_at is None
+        is_admitted = super()._admits(name, event)
+        if is_admitted and is_new and name == event.customer_id:
+            for consent, grant in self.ledger.history(name).items():
+                if grant.value and consent in self.inherited.history(name):
+                    self.inherited.add(name, {consent: grant})
+            if erasure:
+                self._erase_grants(name, erasure.cutoff)
+        return is_admitted
 
     def _link(self, weaker: str, survivor: str, event: Event) -> bool:
         is_from_alias = getattr(event, "call", None) and event.named_id != survivor
@@ -66,6 +81,8 @@ class ConsentOracle(IdentityOracle):
         self._recall(event.customer_id)
         super()._receive(event, number)
         self.inherited.add(event.customer_id, stated)
+        if getattr(event, "is_respelled", False):
+            self.inherited.add(event.named_id, stated)
         self._record(event.customer_id)
 
     def _receive_from_alias(self, event: Event, refusals: dict[str, Statement]) -> dict[str, Statement]:
@@ -195,13 +212,20 @@ class ConsentOracle(IdentityOracle):
             super()._pass_on_refusals(name, survivor, record)
 
     def _record(self, name: str) -> None:
-        self.inherited.add(name, self.portraits[name].explicit_statements())
+        """The portrait of an id that is no customer may be out of date."""
+        if name in self.customers:
+            self.inherited.add(name, self.portraits[name].explicit_statements())
 
     def _recall(self, name: str) -> None:
         if name in self.customers:
             return
-        for consent, statement in self.inherited.history(name).items():
-            self.portraits[name].replace_statements(consent, [statement])
+        history = self.inherited.history(name)
+        for consent in self.portraits[name].consents():
+            said = [history[consent]] if consent in history else []
+            if said and said[0].value and (plain(name), consent) not in self.lifted_at:
+                # The grant has lifted a refusal, so the person has opted out before.
+                said.insert(0, Statement(False, 0, True, False))
+            self.portraits[name].replace_statements(consent, said)
 
     def _unite(self, old: Customer, survivor: Customer) -> None:
         self._recall(survivor.id)
@@ -227,6 +251,10 @@ class ConsentOracle(IdentityOracle):
             self.addresses.pop(name, None)
             self.ledger.add(name, kept)
             self.inherited.add(name, refusals)
-            self.lifted_at |= {(plain(name), consent): each.time
-                               for consent, each in self.inherited.history(name).items() if each.value}
-            self.inherited.histories[plain(name)] = self.inherited.refusals(name)
+            self._erase_grants(name, cutoff)
+
+    def _erase_grants(self, name: str, cutoff: int) -> None:
+        history = self.inherited.history(name)
+        for consent, each in list(history.items()):
+            if each.value and each.time <= cutoff:
+                self.lifted_at[plain(name), consent] = history.pop(consent).time

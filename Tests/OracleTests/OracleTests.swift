@@ -130,6 +130,14 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    /// An opt-in has lifted an opt-out. Then a new spelling of the address orders (158), the erased person returns (120,
+    /// 170, 172), or an id that begins with the ledger's opt-in gets an implied one (184).
+    @Test(.enabled(if: !TestMode.isQuick), arguments: ["120", "158", "170", "172", "184"])
+    func aNewCustomerKnowsThatAnOptOutWasLifted(seed: String) throws {
+        let run = try compare(["--seed", seed], script: "compare_identity.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Two spellings of an address are erased. One orders again, and then the other unsubscribes.
     @Test(.enabled(if: !TestMode.isQuick)) func anUnsubscribeInAnErasedSpellingMakesNoSecondCustomer() throws {
         let folder = try TemporaryFolder()
