@@ -48,6 +48,14 @@ struct Prompt {
         }
     }
 
+    /// Returns whether somebody presses Return in time. A script may have a terminal too, as under `ssh -t`.
+    func isAnswered(withinSeconds seconds: Int32) -> Bool {
+        let terminal = isatty(STDIN_FILENO) == 1 ? dup(STDIN_FILENO) : open("/dev/tty", O_RDONLY | O_CLOEXEC)
+        defer { close(terminal) }
+        var input = pollfd(fd: terminal, events: Int16(POLLIN), revents: 0)
+        return poll(&input, 1, seconds * 1_000) == 1 && readLine() != nil
+    }
+
     /// Asks once, and does not show what is typed.
     func askInSecret(_ question: String) -> String? {
         Prompt.withoutEcho(on: STDERR_FILENO) {

@@ -42,6 +42,13 @@ package struct InputDraft {
         }
     }
 
+    /// False if there is nothing to ask, as when a built-in format reads the records without a question.
+    package var needsConfirmation: Bool {
+        guard let reading else { return false }
+        return reading.format == nil || reading.guess.isTable || reading.omission != nil
+            || reading.doubts.contains(where: \.isQuestion)
+    }
+
     /// True if the records are about the same orders as those of another topic.
     var sharesOrders: Bool { reading?.guess.answers.sharesOrders == true }
 
