@@ -85,6 +85,8 @@ import Testing
         ("list.csv", "email,type\nann@shop.example,unsubscribed\nben@shop.example,active\n", false),
         ("cleaned_orders.csv", "order,email,total\n1,ann@shop.example,twelve\n", false),
         ("customers_after_suppression.csv", "Email,Name\nann@shop.example,Ann\n", false),
+        ("unsubscribed_after_2024.csv", "Email,Name\nann@shop.example,Ann\n", true),
+        ("unsubscribed_removed.csv", "Email,Name\nann@shop.example,Ann\n", false),
         ("not-unsubscribed.csv", "Email,Name\nann@shop.example,Ann\n", false),
         ("export.csv", "email,status,created\nann@shop.example,active,2026-03-01\n", false),
         ("orders.csv", "order,email,total\n1,ann@shop.example,twelve\n", false),

@@ -152,7 +152,9 @@ struct OptOutList {
         let subject =
             /unsubscribe[ds]|opt.?out|退订|suppress|b(lo|la)cklist|bounces|spam.?reports|^cleaned_(members|email_aud)/
         let exclusion = /(^|[^a-z])(without|no|non|not|except|minus|after|removed|excl[a-z]*)[^a-z]|unsuppress|未|不/
-        let isNamed = words.contains(subject) && !words.contains(exclusion)
+        // A name that begins with its subject may go on to narrow it, as in `unsubscribed after 2024`.
+        let isNarrowed = words.contains(/^(unsubscribe[ds]|opt.?out|退订)/) && !words.contains(/removed|excluded/)
+        let isNamed = isNarrowed || words.contains(subject) && !words.contains(exclusion)
         return rowsWithoutAddress.count + headingCount <= addresses.count
             && (statements.isSubset(of: [.onlyAddress, .optedOut]) || isNamed && statements == [.nothing])
     }
