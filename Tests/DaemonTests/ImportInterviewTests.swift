@@ -53,6 +53,18 @@ import Testing
             "\(result.screen)")
     }
 
+    /// A script may start `rfmd serve` with such a file at a terminal, because 0.7.0 asked nothing about it.
+    @Test(arguments: ["explore", "serve"]) func aVendorsUnpaidOrdersRaiseNoQuestion(command: String) throws {
+        let table = """
+            Name,Email,Financial Status,Paid at,Currency,Total,Created at,Lineitem quantity
+            #1,ann@example.org,paid,2025-09-14 10:00:00 +0000,EUR,30.00,2025-09-14 10:00:00 +0000,1
+            #2,bo@example.org,pending,,EUR,9.00,2025-09-15 11:00:00 +0000,1
+
+            """
+        let result = try interview(table, [], command: command)
+        #expect(result.options != nil, "\(result.screen)")
+    }
+
     /// A shop would otherwise refuse the files after the user has confirmed them.
     @Test func aNewShopAsksAboutARefundOfUnknownAmount() throws {
         let rows = "1,2025-09-14,ann,30.00,paid\n2,2025-09-15,bo,9.00,partially refunded\n"

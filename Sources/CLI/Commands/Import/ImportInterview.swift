@@ -32,7 +32,9 @@ struct ImportInterview {
 
     /// Returns the options of one correction, or none once the user has confirmed. Returns nil at end of input.
     func confirm(_ importer: Importer) -> [String: String]? {
-        if let doubt = importer.meaningDoubts.first(where: { !$0.questions.isEmpty }),
+        // In a vendor's own export, these are only warnings, so that a script with a terminal is not held up.
+        let unasked: [Doubt.Kind] = importer.hasKnownLayout ? [.omitted, .subtotals] : []
+        if let doubt = importer.meaningDoubts.first(where: { !$0.questions.isEmpty && !unasked.contains($0.kind) }),
             let question = doubt.questions.first
         {
             terminal.show("\(doubt.message)\n")
