@@ -219,9 +219,9 @@ def test_a_name_may_differ_in_case_only_if_that_is_unambiguous(shop: Shop) -> No
     shop.start()
     ada = add_user(shop, "Ada", "owner")
     expect(Client(shop.ports["cockpit"]).sign_in("ADA").call("session")["name"], "Ada")
-    # 0.7.0 invited such a name too.
-    expect(join(shop, invite(ada, "ada", "viewer")).call("session")["name"], "ada")
-    expect(Client(shop.ports["cockpit"]).sign_in("ada").call("session")["name"], "ada")
+    invite(ada, "Bo")
+    expect([ada.refusal("people/invite", name=name, role="editor") for name in ("ada", "bo")], 2 * ["name_taken"])
+    expect(add_user(shop, "ada", "viewer").call("session")["name"], "ada")
     expect(ada.status("session", {"name": "ADA", "password": PASSWORD}), 401)
 
 

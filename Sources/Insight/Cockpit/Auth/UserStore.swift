@@ -23,7 +23,7 @@ package final class UserStore: CredentialStore, Sendable {
         /// Returns the user with exactly this name, or else the only one whose name differs in case alone.
         func user(typedAs name: String) -> String? {
             if users[name] != nil { return name }
-            let similar = users.keys.filter { $0.lowercased() == name.lowercased() }
+            let similar = users.keys.filter { $0.differsAtMostInCase(from: name) }
             return similar.count == 1 ? similar[0] : nil
         }
 
@@ -222,4 +222,8 @@ package final class UserStore: CredentialStore, Sendable {
     private func isValidPassword(_ password: String, _ hash: String) -> Bool {
         hashing.withLock { _ in crypto_pwhash_str_verify(hash, password, UInt64(password.utf8.count)) == 0 }
     }
+}
+
+extension String {
+    func differsAtMostInCase(from other: String) -> Bool { lowercased() == other.lowercased() }
 }

@@ -49,8 +49,10 @@ struct PeopleHandlers {
     func invite() throws(Problem) -> HTTPResponse {
         let form = try Form(call.request)
         let (name, role) = (try form.newName(), try role(in: form))
-        guard users.role(of: name) == nil else {
-            throw Problem(code: .nameTaken, "there is already a user called '\(name)'", field: "name")
+        // An invitation for exactly this name is replaced.
+        let taken = users.users.map(\.name) + invitations.open.map(\.name).filter { $0 != name }
+        if let other = taken.first(where: name.differsAtMostInCase) {
+            throw Problem(code: .nameTaken, "there is already a user called '\(other)'", field: "name")
         }
         call.log("user_invited", "\(name): \(role)")
         return link(for: name, role)
