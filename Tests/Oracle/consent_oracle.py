@@ -110,7 +110,9 @@ class ConsentOracle(IdentityOracle):
 
     def _collect(self, customer: Customer, event: Event, *outcome: bool) -> bool:
         call = getattr(event, "call", None)
-        if call == "own" or call is None and any(getattr(event, "contacts", [])):
+        # A bare unsubscribe gives no contact or grant that could be a stranger's.
+        gives_data = call == "own" and not getattr(event, "is_unsubscribe", False)
+        if gives_data or call is None and any(getattr(event, "contacts", [])):
             self.portraits[customer.id].is_anonymous = call == "own"
         return super()._collect(customer, event, *outcome)
 

@@ -102,13 +102,13 @@ class IdentityOracle(PlaybookOracle):
             self.reached["stale update for another owner"] += named != owning
         if owner and (is_stale or event.kind == "refund"):
             event.named_id = event.customer_id = owner.customer_id
+        if not self._admits(event.customer_id, event):
+            self._drop(event)
+            return
         names_owner = event.kind == "order" and not is_stale
         if event.kind == "purchase":
             names_owner = event.order_id not in self.order_ids
             self.order_ids.add(event.order_id)
-        if not self._admits(event.customer_id, event):
-            self._drop(event)
-            return
         if names_owner:
             self.buyers.add(event.named_id)
         survivor = self.people.survivor(event.customer_id)

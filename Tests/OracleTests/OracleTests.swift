@@ -138,6 +138,13 @@ struct OracleTests {
         #expect(run.status == 0, "\(run.errorText)")
     }
 
+    /// A guest repeats an erased id's dropped order (304). A customer's late unsubscribe is marked as anonymous (327).
+    @Test(.enabled(if: !TestMode.isQuick), arguments: ["304", "327"])
+    func rareIdentities(seed: String) throws {
+        let run = try compare(["--seed", seed], script: "compare_identity.py")
+        #expect(run.status == 0, "\(run.errorText)")
+    }
+
     /// Two spellings of an address are erased. One orders again, and then the other unsubscribes.
     @Test(.enabled(if: !TestMode.isQuick)) func anUnsubscribeInAnErasedSpellingMakesNoSecondCustomer() throws {
         let folder = try TemporaryFolder()
