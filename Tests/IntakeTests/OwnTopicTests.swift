@@ -44,5 +44,19 @@ import Testing
         #expect(try draft.replay().buyers == buyers, "\(draft.screen)\n\(draft.draft.text)")
         if expected["source"] == nil { #expect(draft.answerCount <= 3, "\(draft.screen)") }
     }
+
+    @Test(arguments: ["C", ""]) func refundsWithNumbersOfTheirOwnGetAWarning(prefix: String) throws {
+        func record(_ number: String, _ customer: Int, _ amount: String) -> Substring {
+            let value = """
+                {"invoice_no":"\(number)","customer_id":\(customer),"amount":\(amount),\
+                "invoice_date":"2025-04-01T10:10:00Z"}
+                """
+            return #"{"key":null,"headers":{},"timestamp":1743502200000,"value":\#(value)}"#[...]
+        }
+        let lines =
+            (1...8).map { record("410\($0)", $0, "48.90") } + (1...3).map { record("\(prefix)410\($0)", $0, "-8.90") }
+        let draft = try InitialDraft(TopicSample(lines.map(TopicCase.record)), currency: "EUR", zone: "UTC")
+        #expect(draft.warnings.contains("No refund has the number") == !prefix.isEmpty, "\(draft.warnings)")
+    }
 }
 #endif

@@ -31,8 +31,7 @@ extension MappingGuess {
     func doubts(currency: String) -> [MappingDoubt] {
         [
             meaningsDoubt, scaleDoubt, centsDoubt(currency), repeatsDoubt, deletionDoubt, anonymityDoubt,
-            confirmationDoubt, timeDoubt,
-            amountDoubt, customerDoubt, unreadFieldsDoubt,
+            confirmationDoubt, refundsDoubt, timeDoubt, amountDoubt, customerDoubt, unreadFieldsDoubt,
         ].compactMap(\.self)
     }
 
@@ -218,6 +217,19 @@ extension MappingGuess {
             finding: "Some records only confirm an earlier order, and rfmd cannot use them without its amount.",
             advice:
                 "Each order therefore counts when it is placed, so unpaid orders will count until they are cancelled.")
+    }
+
+    /// A few refunds may simply be for orders from before the sample.
+    private var refundsDoubt: MappingDoubt? {
+        func numbers(_ rows: [Int]) -> [String] { rows.compactMap { fields.orders.value(in: $0)?.text } }
+        let (orders, refunded) = (Set(numbers(countingRows)), numbers(rows(meaning: .refund)))
+        guard !orders.isEmpty, refunded.count >= 3, orders.isDisjoint(with: refunded) else { return nil }
+        return MappingDoubt(
+            name: "refunds",
+            finding: "No refund has the number of an order in the sample. One has \(refunded[0]), for example.",
+            advice: "If that is the refund's own number, as on a credit note, rfmd never subtracts the refund. "
+                + "Name its order's number in the refund's entry of the input's events:",
+            line: "fields: { order_id: /PATH }")
     }
 
     private var timeDoubt: MappingDoubt? {
