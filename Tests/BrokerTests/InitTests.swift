@@ -72,7 +72,7 @@ extension BrokerTests {
             let command =
                 "'\(binary)' init '\(path)' --brokers \(fixture.cluster.bootstrap) --name \(fixture.name) --currency EUR --topic \(topic)"
             let asked = try Command.run(
-                "script", ["-qec", command, "/dev/null"], input: Data("\n2=order 9=cancelled\nyes\nyes\n".utf8))
+                "script", ["-qec", command, "/dev/null"], input: Data("2=order 9=cancelled\nyes\nyes\n".utf8))
             try #require(asked.status == 0, "\(asked.outputText)")
             let validated = try Command.run(binary, ["validate", "--config", path, "--topic", topic])
             for output in [asked.outputText, validated.outputText] {
@@ -85,14 +85,14 @@ extension BrokerTests {
             (purchase("c1", "e1", "9.00", "2025-01-01T00:00:00Z"), false),
             (#"{"order_id":1,"customer_id":7,"amount":"9.00","created_at":"2025-04-01T10:00:00Z"}"#, true),
         ])
-        func aScriptWithATerminalGetsItsFile(record: String, isOfferedQuestions: Bool) throws {
+        func aScriptWithATerminalGetsItsFile(record: String, isAsked: Bool) throws {
             let fixture = try DaemonFixture("init-unattended")
             try fixture.producer().send([NewRecord("other", record)], to: fixture.inputs[0])
             let unattended = """
                 import os, subprocess, sys
                 master, terminal = os.openpty()
-                status = subprocess.run(sys.argv[1:], stdin=terminal, stderr=terminal, timeout=50).returncode
-                sys.stderr.buffer.write(os.read(master, 4096))
+                status = subprocess.run(sys.argv[1:], stdin=terminal, stderr=terminal, timeout=150).returncode
+                sys.stderr.buffer.write(os.read(master, 65536))
                 sys.exit(status)
                 """
             let path = fixture.folder.url("unattended.yaml").path
@@ -102,7 +102,7 @@ extension BrokerTests {
             let result = try Command.run(
                 "python3", ["-c", unattended, try Repository.binary(), "init", path, "--currency", "EUR"] + options)
             try #require(result.status == 0, "\(result.errorText)")
-            #expect(result.errorText.contains("Press Return") == isOfferedQuestions, "\(result.errorText)")
+            #expect(result.errorText.contains("Nobody has answered") == isAsked, "\(result.errorText)")
             #expect(result.outputText.contains("1 order and 0 clicks of 1 customer"), "\(result.outputText)")
             #expect(try text(path).contains(fixture.inputs[0]) && !text(path).contains("unfinished"))
         }

@@ -112,8 +112,8 @@ enum InitCommand {
 
     /// Returns the indexes of the inputs that the user has not confirmed. At the end of input, it asks no further.
     private static func interview(about draft: inout ConfigurationDraft, at terminal: Prompt?) throws -> [Int] {
-        var terminal = terminal
-        if draft.inputs.contains(where: \.needsConfirmation), terminal.map(wantsQuestions) == false { terminal = nil }
+        let advice = "Nobody has answered for a minute, so rfmd goes on as it does with --yes."
+        var terminal = terminal?.givingUp(afterSeconds: 60, saying: advice)
         var unconfirmed: [Int] = []
         for index in draft.inputs.indices {
             if let prompt = terminal, draft.inputs[index].needsConfirmation {
@@ -123,15 +123,6 @@ enum InitCommand {
             unconfirmed.append(index)
         }
         return unconfirmed
-    }
-
-    /// A script that has a terminal but lacks --yes must not wait for ever.
-    private static func wantsQuestions(_ prompt: Prompt) -> Bool {
-        let seconds: Int32 = 20
-        prompt.show(
-            "rfmd has questions about your records. Press Return to answer them.\n"
-                + "Otherwise it goes on with its guesses in \(seconds) s, as it does at once with --yes.\n")
-        return prompt.isAnswered(withinSeconds: seconds)
     }
 
     private static func choosesDirectReading(_ prompt: Prompt) -> Bool {

@@ -48,12 +48,26 @@ struct Prompt {
         }
     }
 
-    /// Returns whether somebody presses Return in time. A script may have a terminal too, as under `ssh -t`.
-    func isAnswered(withinSeconds seconds: Int32) -> Bool {
+    /// Returns a prompt whose input ends if the first question gets no answer in time. A script may have a terminal too, as
+    /// under `ssh -t`. Once somebody has answered, the prompt waits as long as it takes.
+    func givingUp(afterSeconds seconds: Int32, saying farewell: String) -> Prompt {
+        var isAttended = false
+        func patientLine() -> String? {
+            isAttended = isAttended || Prompt.hasLine(withinSeconds: seconds)
+            if isAttended { return readLine() }
+            show("\n\(farewell)")
+            return nil
+        }
+        return Prompt(readLine: patientLine, write: write)
+    }
+
+    private static func hasLine(withinSeconds seconds: Int32) -> Bool {
         let terminal = isatty(STDIN_FILENO) == 1 ? dup(STDIN_FILENO) : open("/dev/tty", O_RDONLY | O_CLOEXEC)
         defer { close(terminal) }
         var input = pollfd(fd: terminal, events: Int16(POLLIN), revents: 0)
-        return poll(&input, 1, seconds * 1_000) == 1 && readLine() != nil
+        var ready: Int32
+        repeat { ready = poll(&input, 1, seconds * 1_000) } while ready < 0 && errno == EINTR
+        return ready > 0
     }
 
     /// Asks once, and does not show what is typed.

@@ -42,11 +42,11 @@ package struct InputDraft {
         }
     }
 
-    /// False if there is nothing to ask, as when a built-in format reads the records without a question.
+    /// False if there is nothing to ask, as with rfmd's own events.
     package var needsConfirmation: Bool {
         guard let reading else { return false }
-        return reading.format == nil || reading.guess.isTable || reading.omission != nil
-            || reading.doubts.contains(where: \.isQuestion)
+        let isNative = reading.format.flatMap { BuiltInFormats.traits(of: $0.format) }?.isNative == true
+        return !isNative || reading.omission != nil || reading.doubts.contains(where: \.isQuestion)
     }
 
     /// True if the records are about the same orders as those of another topic.
