@@ -157,14 +157,16 @@ import Testing
         #expect(try consents(of: "ANN@b.org", "native", records) == ["unknown"])
     }
 
-    /// The address is an alias, so Ann's opt-in goes to her account.
-    @Test func aLiftedRefusalDoesNotReturnWithTheSpellingThatUnsubscribed() throws {
-        let records = [
-            Self.profile(Self.ann, nil, #","also":["\#(Self.ann)"]"#),
-            #"{"type":"feedback","feedback":"unsubscribed","customer_id":"ANN@b.org","occurred_at":DAY}"#,
-            Self.profile(Self.ann, "true", id: Self.ann), Self.purchase(of: "ANN@b.org"),
-        ]
-        #expect(try consents(of: "ANN@b.org", "native", records) == ["granted"])
+    /// Account 9 uses Ann's address, and cannot agree for her.
+    @Test(arguments: [true, false]) func anotherAccountsOptInLiftsNoRefusalOfAnAddress(isErased: Bool) throws {
+        let id = isErased ? Self.ann : "ANN@b.org"
+        let erasure = #"{"type":"erase","customer_id":"\#(id)","occurred_at":DAY}"#
+        let refusal = #"{"type":"feedback","feedback":"unsubscribed","customer_id":"\#(id)","occurred_at":DAY}"#
+        let records =
+            [Self.purchase(of: Self.ann), refusal] + (isErased ? [erasure] : [])
+            + [Self.profile(Self.ann, "true", id: "9"), Self.purchase(of: id)]
+        let settings = "identity: {}\nerasure: { within: 30d }"
+        #expect(try consents(of: id, "native", records, settings: settings).last == "refused")
     }
 
     /// The erasure removes the opt-in, but the opt-out that it has lifted stays lifted. One that stood still stands.

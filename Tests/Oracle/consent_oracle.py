@@ -51,17 +51,16 @@ class ConsentOracle(IdentityOracle):
         return event
 
     def _admits(self, name: str, event: Event) -> bool:
-        """A new spelling, or an id that returns, does not begin with a refusal that has been lifted."""
+        """An id that returns does not begin with a refusal that has been lifted. An address does, because the grant
+        may be that of another account, which cannot agree for it."""
         erasure = self.people.erasure_of(name)
-        is_new_spelling = name != plain(name) and name not in self.addresses and name not in self.people.merged_into
-        is_new = is_new_spelling or erasure is not None and erasure.returned_at is None
+        is_return = erasure is not None and erasure.returned_at is None
         is_admitted = super()._admits(name, event)
-        if is_admitted and is_new and name == event.customer_id:
+        if is_admitted and is_return and name == event.customer_id and not address_of(name):
             for consent, grant in self.ledger.history(name).items():
                 if grant.value and consent in self.inherited.history(name):
                     self.inherited.add(name, {consent: grant})
-            if erasure:
-                self._erase_grants(name, erasure.cutoff)
+            self._erase_grants(name, erasure.cutoff)
         return is_admitted
 
     def _link(self, weaker: str, survivor: str, event: Event) -> bool:

@@ -133,7 +133,7 @@ struct OracleTests {
     /// An opt-in has lifted an opt-out. Then a new spelling of the address orders (158), the erased person returns (120,
     /// 170, 172), or an id that begins with the ledger's opt-in gets an implied one (184).
     @Test(.enabled(if: !TestMode.isQuick), arguments: ["120", "158", "170", "172", "184"])
-    func aNewCustomerKnowsThatAnOptOutWasLifted(seed: String) throws {
+    func aNewCustomerFollowsALiftedOptOut(seed: String) throws {
         let run = try compare(["--seed", seed], script: "compare_identity.py")
         #expect(run.status == 0, "\(run.errorText)")
     }

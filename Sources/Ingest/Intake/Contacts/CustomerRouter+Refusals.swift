@@ -71,16 +71,16 @@ extension CustomerRouter {
         apply(refusals(of: [id] + (book[id]?.addresses ?? [])), toCustomer: survivor, event, emit)
     }
 
-    /// Returns true for the order with which an erased id may return, and for a new spelling of an address.
-    func isNewToShard(_ event: RecordMapper.Event) -> Bool {
-        if event.customer.respelledAddress != nil && book[Array(event.customer)] == nil { return true }
-        return event.isOrder && !erased.isEmpty && isGone(Array(event.customer))
+    /// Returns true for an order with which an erased id may return.
+    func mayReturn(with event: RecordMapper.Event) -> Bool {
+        event.isOrder && !erased.isEmpty && isGone(Array(event.customer))
     }
 
-    /// Sends the grants in the ledger to the shard of an id that is about to become a customer. That shard may remember
-    /// a refusal of the id, but the grant that lifted it went to the person's shard.
+    /// Sends the grants in the ledger to the shard of an id that returns. That shard may remember a refusal of the id,
+    /// but the grant that lifted it went to the person's shard. An address is left out, because its grant in the ledger
+    /// may be that of any account that uses it.
     func passLiftingGrants(_ event: RecordMapper.Event, _ emit: (Output) -> Void) {
-        guard let history = ledger.recall(event.customer) else { return }
+        guard Array(event.customer).plainAddress == nil, let history = ledger.recall(event.customer) else { return }
         let grants = ContactHistory(statements: history.statements.filter { !$0.isRefusal }, erasedAt: history.erasedAt)
         sendToShard(grants, of: Array(event.customer), event, emit)
     }

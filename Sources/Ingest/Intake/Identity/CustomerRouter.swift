@@ -123,7 +123,7 @@ package final class CustomerRouter {
     }
 
     private func forward(_ event: RecordMapper.Event, receivedAt: Int64, now: Int64, _ emit: (Output) -> Void) {
-        let (time, isNewID) = (event.time ?? receivedAt, consents != nil && isNewToShard(event))
+        let (time, isReturn) = (event.time ?? receivedAt, consents != nil && mayReturn(with: event))
         guard admits(event.customer, at: time, isOrder: event.isOrder) else {
             counts.droppedEvents += 1
             removeFromFormerOwner(event, at: time, newOwner: nil, emit)
@@ -139,7 +139,7 @@ package final class CustomerRouter {
             }
             return emit(.event(event, survivor: aliases.survivor(of: address)))
         }
-        if isNewID { passLiftingGrants(event, emit) }
+        if isReturn { passLiftingGrants(event, emit) }
         // The id's shard has not seen the refusals that were kept while the id was erased.
         if event.isOrder && erased[event.customer] != nil {
             let id = Array(event.customer)
