@@ -126,7 +126,8 @@ final class Failover: Sendable {
         if try setting.client.topics()[setting.log.partition.topic] == nil { try createTopic() }
         let log = try setting.log.reading(setting.client.reader("failover", endsAtLastStableOffset: true)) {}
         // Without a cockpit, a sender may continue its own work, but does not take over another's.
-        if SenderElection.formerName(of: setting.client.instance, in: log) == nil { try askCockpit() }
+        var continuesOwnWork = SenderElection.formerName(of: setting.client.instance, in: log) != nil
+        if !continuesOwnWork { try askCockpit() }
         let election = try SenderElection(setting.senders, log, mayResume: mayResume)
         state.withLock { [wake = election.source.wake] in $0.wake = wake }
         defer {
@@ -146,11 +147,12 @@ final class Failover: Sendable {
             }
             if election.isElected == false {
                 become(.standby)
+                continuesOwnWork = false
             } else {
                 state.withLock { $0.problem = election.problem }
             }
             if TrustedClock.monotonic() - askedAt >= Self.cockpitMilliseconds {
-                try requireCockpitUnlessAlone(isMember: true)
+                if continuesOwnWork { try requireCockpitUnlessAlone(isMember: true) } else { try askCockpit() }
                 askedAt = TrustedClock.monotonic()
             }
             election.source.wait(timeout: Self.commitMilliseconds)
