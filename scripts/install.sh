@@ -9,9 +9,10 @@ root="$DESTDIR$PREFIX"
 
 manual="$root/share/rfmd/manual"
 if [ $# -gt 1 ]; then
+    rendered="${2:?MANUAL names no folder}"
     rm -rf "$manual"
     mkdir -p "$manual"
-    cp -R --no-preserve=mode "${2:?MANUAL names no folder}"/* "$manual"
+    cp -R --no-preserve=mode "$rendered"/* "$manual"
 else
     # The manual is rendered in its final place, so that root leaves no files in .build.
     scripts/render-manual.sh "$manual"
