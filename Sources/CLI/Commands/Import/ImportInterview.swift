@@ -78,7 +78,8 @@ struct ImportInterview {
 
     private static func summary(of tables: [TableMeaning], _ importer: Importer) -> String {
         func lines(_ doubts: [Doubt]) -> String { doubts.map { "Warning: \($0.message)\n" }.joined() }
-        var text = lines(importer.warnings.filter { $0.kind == .omitted })
+        let warnings = importer.warnings
+        var text = lines(warnings.filter { $0.kind == .omitted })
         for table in tables {
             text += "\(table.name)\n"
             for column in table.mainColumns {
@@ -94,7 +95,7 @@ struct ImportInterview {
         if let top = importer.topCustomer {
             text += "The customer with the most orders is '\(top.id)', with \(top.orders).\n"
         }
-        return text + lines(importer.warnings.filter { $0.kind != .omitted })
+        return text + lines(warnings.filter { $0.kind != .omitted })
     }
 
     /// An option applies to every table that has its column, so the choices are the columns of all tables.
