@@ -1,4 +1,4 @@
-// Puts the filters of a view's URL into words. Each function takes `q`, which holds the URL's parameters.
+// Puts the filters of a view's URL into words. An argument `q` holds the URL's parameters.
 //
 // There are two groups of filters. The scope (a segment, attributes and a tag) applies to every view. The others only
 // narrow a list of customers.

@@ -1,5 +1,8 @@
 // The states of an order in the poller's file, and the one table of their transitions. `PulledOrderStore` derives every
 // change of a state from that table, including those that it makes in SQL.
+//
+// A reading fetches orders from the source, and a reread is a reading of all of them. The mark is the progress that the
+// poller has committed to the input. A shop's webhook about the trash says only that an order was deleted or restored.
 
 /// How the pull's input relates to an order. The file holds the raw values.
 ///
@@ -73,7 +76,8 @@ enum PulledOrderState: String, CaseIterable {
 // MARK: The same in SQL
 
 extension PulledOrderState {
-    /// Returns the condition that a row's state passes the test. An unknown state counts as `initial`.
+    /// Returns the condition that a row's state passes the test. It lists the states for which the test differs from that
+    /// for `initial`, so that an unknown state counts as `initial`.
     static func condition(_ passes: (PulledOrderState) -> Bool) -> String {
         let exceptions = allCases.filter { passes($0) != passes(initial) }.map { "'\($0.rawValue)'" }
         return "state \(passes(initial) ? "NOT IN" : "IN") (\(exceptions.joined(separator: ", ")))"

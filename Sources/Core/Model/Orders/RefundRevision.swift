@@ -19,8 +19,10 @@ package struct RefundRevision: Equatable {
         latest == old.latest ? isZero && !old.isZero : latest > old.latest && (old.isZero || isZero)
     }
 
-    /// Returns this revision, which has won against `other`, with what `other` says about its times. If a reversal lies
-    /// between a refund and its repeat, it is the repeat that has deducted the amount again.
+    /// Returns what to store after this revision has won against `other`, which may still correct its times.
+    ///
+    /// For example, a dispute is lost on the 20th. The same loss on the 25th only sets `repeatedAt`. If a win on the
+    /// 22nd then arrives, the refund stands, but it has had its amount only since the 25th, which becomes its `time`.
     package func outlasting(_ other: RefundRevision) -> RefundRevision {
         if isZero { return self }
         if other.isZero { return other.time < time ? self : RefundRevision(time: latest, isZero: false) }
