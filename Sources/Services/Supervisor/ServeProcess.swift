@@ -238,7 +238,7 @@ extension LogCode {
     /// What a daemon reports about its place in a cluster. With one process on the embedded log, nothing of it is news.
     fileprivate static let clusterRoutine: Set<LogCode> = [
         .shardsAssigned, .shardRecovered, .shardCaughtUp, .intakeStarted, .stateUnbounded, .followerStarted,
-        .rulesVersionActivated, .restoreCaughtUp,
+        .rulesVersionActivated, .restoreCaughtUp, .workerRestarting,
     ]
 
     /// The daemon reports a start, a reload and a stop for the whole process. The other services only say where they

@@ -49,7 +49,7 @@ package final class Logger: Sendable {
         var lastSuppressed: LogEntry?
     }
 
-    /// Messages with a code in `demoted` count as debug messages.
+    /// Messages with a code in `demoted` count as debug messages, unless they are warnings or errors.
     package init(
         format: LogFormat? = nil, minimum: LogLevel? = nil, demoting demoted: Set<LogCode> = [],
         descriptor: Int32 = STDERR_FILENO,
@@ -74,7 +74,7 @@ package final class Logger: Sendable {
         _ level: LogLevel, _ code: LogCode, _ message: String, _ fields: [(String, String)] = [], id: String? = nil,
         file: String = #fileID, line: Int = #line
     ) {
-        let level = demoted.contains(code) ? .debug : level
+        let level = demoted.contains(code) && level < .warning ? .debug : level
         // What a user has done to people and settings stays on record at any level.
         if level < minimum && code != .cockpitAction { return }
         var entry = LogEntry(
