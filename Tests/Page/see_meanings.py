@@ -113,7 +113,7 @@ def cases(source: str, name: str) -> list[str]:
 def own_upload_refusals_have_a_kind_or_a_question(_: Place) -> None:
     """Without either, the page could only refer to the administrator."""
     for name, source in import_sources().items():
-        for call in re.finditer(r'\bRefusal\((?!\s*(FileProblem|"--|"the meaning of the rows))', source):
+        for call in re.finditer(r'\bRefusal\((?!\s*(FileProblem|ofOption:|"the meaning of the rows))', source):
             arguments = "("
             while arguments.count("(") > arguments.count(")"):
                 arguments += source[call.end() + len(arguments) - 1]
