@@ -1,6 +1,6 @@
 // The one form that makes or changes a playbook or a one-off campaign. It is a view, with its preview beside it.
 import { names, segments, session, ask, href, isDemo, learn, loadSegments, membersOf, scope } from './api.js';
-import { h, t, small, bestName, day, icon, ladderName, ordered, ownName, playbookName, rungName, topTier, whose } from './ui.js';
+import { h, t, plainButton, small, bestName, day, icon, ladderName, ordered, ownName, playbookName, rungName, topTier, whose } from './ui.js';
 import { triggered } from './audience.js';
 import { draftOf, isOnce, localTime, nextVariant, templateValues, triggerKey } from './campaign-draft.js';
 import { valuesOf, variantsOf, VARIOUS } from './campaign-draft.js';
@@ -324,7 +324,7 @@ function formView(form) {
       if (!values.to) throw new InvalidField('to', t('form.test.nowhere'));
       tested.textContent = await sendTest(form);
     });
-  const buttons = h('div', { class: 'buttons' }, h('button', { type: 'button', class: 'button', onclick }, t('form.test')), next),
+  const buttons = h('div', { class: 'buttons' }, plainButton(t('form.test'), onclick), next),
     node = h('form', { class: 'card', novalidate: true, oninput, onsubmit }, fields, problem, tested, buttons);
   draw();
   show(form.previewed);

@@ -1,6 +1,6 @@
 // The card of Settings in which an owner connects the shop, the marketing systems and the chats. No secret is ever shown.
 import { ask, renew } from './api.js';
-import { h, t, card, menu, note, small, translation, warnedTag, zh } from './ui.js';
+import { h, t, plainButton, card, menu, menuItem, note, small, translation, warnedTag, zh } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { confirmWithPassword } from './password.js';
 import { explained } from './refusals.js';
@@ -10,6 +10,8 @@ import { explained } from './refusals.js';
  *   fields: string[], test_to?: ?string}} Connection
  * @typedef {{kind: string, required: string[], optional: string[]}} Kind
  */
+
+const BOT_CHATS = ['wecom', 'dingtalk', 'feishu'];
 
 /** @type {(kind: string) => string} */
 const kindName = kind => translation(`connection.kind.${kind}`) ?? kind;
@@ -26,7 +28,7 @@ function secretField(name, required) {
 export function connect({ kind, required, optional }) {
   const fields = [required.map(name => secretField(name, true)), optional.map(name => secretField(name, false))],
     title = t('connection.add.title', { name: kindName(kind) });
-  return confirmWithPassword({ title, text: t(`connection.help.${kind}`), action: t('connection.save'), fields }, async values => {
+  return confirmWithPassword({ title, text: t(`connection.help.${BOT_CHATS.includes(kind) ? 'bot' : kind}`), action: t('connection.save'), fields }, async values => {
     await ask('settings/connect', {}, { ...values, kind, language: zh() ? 'zh' : 'en' });
     note(t(kind === 'woocommerce' ? 'connection.fetching' : 'connection.added', { name: kindName(kind) }));
     renew();
@@ -44,8 +46,7 @@ function chooseKind(kinds) {
 
 /** @type {(connection: Connection) => HTMLElement[]} */
 function actions({ id, kind, removable, fields, test_to: testTo }) {
-  const name = kindName(kind),
-    button = (key, onclick) => h('button', { type: 'button', onclick }, t(key));
+  const name = kindName(kind);
   const replace = () => {
     const inputs = fields.map(field => secretField(field, fields.length === 1 || field.startsWith('consumer_'))),
       content = { title: t('connection.replace.title', { name }), text: t('connection.replace.text'), fields: inputs };
@@ -61,7 +62,7 @@ function actions({ id, kind, removable, fields, test_to: testTo }) {
   };
   const setTestTo = () => {
     const input = inputField('test_to', t('connection.test.to.field'), { value: testTo ?? '', spellcheck: 'false' }),
-      words = { title: t('connection.test.to.title', { name }), text: t('connection.test.to.text'), action: t('connection.test.to.save') };
+      words = { title: t('connection.test.to.title', { name }), text: t('connection.test.to.text'), action: t('save') };
     confirmWithPassword({ ...words, fields: input }, values => ask('settings/test-to', {}, { ...values, id }).then(renew));
   };
   const remove = () => {
@@ -70,10 +71,10 @@ function actions({ id, kind, removable, fields, test_to: testTo }) {
       ask('settings/disconnect', {}, { ...values, id }).then(renew));
   };
   return [
-    button('connection.replace', replace),
-    removable && button('connection.test', test),
-    testTo !== undefined && button('connection.test.to', setTestTo),
-    removable && button('connection.remove', remove),
+    menuItem('connection.replace', replace),
+    removable && menuItem('connection.test', test),
+    testTo !== undefined && menuItem('connection.test.to', setTestTo),
+    removable && menuItem('connection.remove', remove),
   ];
 }
 
@@ -91,7 +92,7 @@ export function connectionsCard({ connections, kinds }, problems) {
       menu(name, actions(connection)),
     );
   };
-  const more = h('button', { type: 'button', class: 'button', onclick: () => chooseKind(kinds) }, t('connection.add'));
+  const more = plainButton(t('connection.add'), () => chooseKind(kinds));
   return card(
     { title: t('connections'), more },
     connections.length ? h('ul', { class: 'lines' }, connections.map(line)) : small(t('connection.none')),

@@ -30,6 +30,7 @@ import {
   sections,
   expander,
   fact,
+  factsCard,
 } from './ui.js';
 import { playbooksCard } from './campaigns.js';
 import { changes, worthShowing } from './changes.js';
@@ -186,17 +187,11 @@ function facts(c) {
     // A total is named only if it says more than the figure above it.
     orders = c.orders_total !== c.orders[key] && t('total.orders', { n: c.orders_total }),
     spend = +c.spend_total !== +c.spend[key] && t('total.spend', { x: money(c.spend_total) });
-  return h(
-    'section',
-    { class: 'card facts' },
-    h(
-      'dl',
-      {},
-      fact(t(c.returned?.recency < (c.recency ?? Infinity) ? 'last.order.kept' : 'last.order'), ago(c.recency, c.as_of), hasRhythm && rhythm(c)),
-      hasRisk ? fact(t('risk'), riskText(c.scores.churn_risk), t('risk.fact', { n: c.scores.horizon })) : null,
-      fact(t('orders.in', { n }), num(c.orders[key]), orders),
-      fact(t('spend.in', { n }), money(c.spend[key]), spend),
-    ),
+  return factsCard(
+    fact(t(c.returned?.recency < (c.recency ?? Infinity) ? 'last.order.kept' : 'last.order'), ago(c.recency, c.as_of), hasRhythm && rhythm(c)),
+    hasRisk ? fact(t('risk'), riskText(c.scores.churn_risk), t('risk.fact', { n: c.scores.horizon })) : null,
+    fact(t('orders.in', { n }), num(c.orders[key]), orders),
+    fact(t('spend.in', { n }), money(c.spend[key]), spend),
   );
 }
 

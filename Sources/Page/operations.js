@@ -1,6 +1,6 @@
 // Is it well, and if not, what do I do?
 import { ask, href, isDemo, isFiles, knownUntil, maySetUp, rfmd, service, session } from './api.js';
-import { h, t, small, icon, card, copier, expander, table, num, pct, clock, day, moment, ownName, fact, plainTable, sum, orDash, warnedTag, withManualLinks } from './ui.js';
+import { h, t, small, icon, card, copier, expander, table, num, pct, clock, day, moment, ownName, fact, factsCard, plainTable, sum, orDash, warnedTag, warningStrip, withManualLinks } from './ui.js';
 import { minutes, scrolling } from './charts.js';
 import { fileReport } from './source.js';
 import { fold } from './uplift.js';
@@ -65,15 +65,7 @@ export const stopWords = ({ input, last_delivery: at }) => ({ input: input ?? t(
 
 /** @type {(problems?: {kind: string}[]) => ?HTMLElement} Names the gravest problem, and leads to all of them. */
 export const problemNotice = ([worst] = []) =>
-  worst
-    ? h(
-        'div',
-        { class: 'strip warned doubt' },
-        icon('alert'),
-        h('p', {}, h('b', {}, t(`trouble.${worst.kind}`))),
-        h('a', { class: 'button', href: href('operations') }, t('do')),
-      )
-    : null;
+  worst ? warningStrip(h('b', {}, t(`trouble.${worst.kind}`)), h('a', { class: 'button', href: href('operations') }, t('do'))) : null;
 
 // What is wrong, the worst first: what, why, and what to do about it.
 function troubles(x) {
@@ -142,6 +134,8 @@ function settingsLink() {
   return h('p', {}, maySetUp() ? h('a', { class: 'text', href: href('settings') }, t('do.settings')) : t('do.owner'));
 }
 
+const SAME_ADVICE = { full: 'memory_nearly_full', rules_differ: 'inputs_differ' };
+
 const advice = ([name, why, text, words]) =>
   h(
     'li',
@@ -152,7 +146,7 @@ const advice = ([name, why, text, words]) =>
       {},
       h('b', {}, t(`trouble.${name}`, words)),
       why && h('p', {}, withManualLinks(why)),
-      h('p', {}, withManualLinks(t(`do.${name}`))),
+      h('p', {}, withManualLinks(t(`do.${SAME_ADVICE[name] ?? name}`))),
       text && command(text),
       IN_SETTINGS.includes(name) ? settingsLink() : null,
     ),
@@ -161,39 +155,33 @@ const advice = ([name, why, text, words]) =>
 function facts(x) {
   const d = x.daemon,
     last = x.minutes.at(-1);
-  return h(
-    'section',
-    { class: 'card facts' },
-    h(
-      'dl',
-      {},
-      fact(
-        t('lag'),
-        span(d?.lag_seconds ?? null),
-        orDash(d?.lag_records, n => t('lag.records', { n })),
-      ),
-      fact(
-        t('pace'),
-        orDash(last?.records_per_second, n => t('per.second', { n: num(n) })),
-        t('pace.note'),
-      ),
-      fact(
-        t('memory'),
-        orDash(d?.memory_bytes, size),
-        d?.memory_limit_bytes ? t('memory.of', { x: size(d.memory_limit_bytes) }) : null,
-      ),
-      fact(
-        t('snapshot'),
-        orDash(d?.snapshot_age_seconds, n => t('time.ago', { x: span(n) })),
-        t('snapshot.note'),
-      ),
-      fact(
-        t('backup'),
-        orDash(d?.backup_age_seconds, n => t('time.ago', { x: span(n) })),
-        t('backup.note'),
-      ),
-      fact(t('running'), orDash(d?.up_seconds, span), d && t('version', { x: d.version })),
+  return factsCard(
+    fact(
+      t('lag'),
+      span(d?.lag_seconds ?? null),
+      orDash(d?.lag_records, n => t('lag.records', { n })),
     ),
+    fact(
+      t('pace'),
+      orDash(last?.records_per_second, n => t('per.second', { n: num(n) })),
+      t('pace.note'),
+    ),
+    fact(
+      t('memory'),
+      orDash(d?.memory_bytes, size),
+      d?.memory_limit_bytes ? t('memory.of', { x: size(d.memory_limit_bytes) }) : null,
+    ),
+    fact(
+      t('snapshot'),
+      orDash(d?.snapshot_age_seconds, n => t('time.ago', { x: span(n) })),
+      t('snapshot.note'),
+    ),
+    fact(
+      t('backup'),
+      orDash(d?.backup_age_seconds, n => t('time.ago', { x: span(n) })),
+      t('backup.note'),
+    ),
+    fact(t('running'), orDash(d?.up_seconds, span), d && t('version', { x: d.version })),
   );
 }
 

@@ -1,6 +1,6 @@
 // The card of Settings in which an owner invites colleagues, resets their passwords, and changes or removes them.
 import { ask, renew, session } from './api.js';
-import { h, t, card, clock, copier, day, menu, warnedTag } from './ui.js';
+import { h, t, plainButton, card, clock, copier, day, menu, menuItem, warnedTag } from './ui.js';
 import { inputField, openDialog, selectField } from './dialog.js';
 import { confirmWithPassword } from './password.js';
 
@@ -41,15 +41,14 @@ const invite = () =>
 
 /** @type {(person: Person) => HTMLElement[]} */
 function actions({ name, role, state }) {
-  const button = (key, onclick) => h('button', { type: 'button', onclick }, t(key)),
-    send = path => values => ask(path, {}, { ...values, name }).then(renew),
+  const send = path => values => ask(path, {}, { ...values, name }).then(renew),
     title = key => t(`${key}.title`, { name });
   const reset = () => makeLink({ title: title('access.reset'), text: t('access.reset.text') }, 'people/reset', { name });
   const changeRole = () =>
     confirmWithPassword({ title: title('access.change'), action: t('access.change'), fields: roleField(role) }, send('people/role'));
   const remove = () =>
     confirmWithPassword({ title: title('access.remove'), text: t('access.remove.text'), action: t('access.remove') }, send('people/remove'));
-  return [state !== 'invited' && [button('access.reset', reset), button('access.change', changeRole)], button('access.remove', remove)];
+  return [state !== 'invited' && [menuItem('access.reset', reset), menuItem('access.change', changeRole)], menuItem('access.remove', remove)];
 }
 
 /** @type {(people: Person[]) => HTMLElement} */
@@ -62,6 +61,6 @@ export function peopleCard(people) {
       person.state !== 'active' && warnedTag(t(`access.${person.state}`)),
       person.name === session.name ? h('span', { class: 'tag' }, t('access.you')) : menu(person.name, actions(person)),
     );
-  const more = h('button', { type: 'button', class: 'button', onclick: invite }, t('access.invite'));
+  const more = plainButton(t('access.invite'), invite);
   return card({ title: t('access'), more }, h('ul', { class: 'lines' }, people.map(line)));
 }

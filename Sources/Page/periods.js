@@ -1,7 +1,7 @@
 // The period of a view: its name, its dates, and the controls that choose it.
 import { href, tryChange } from './api.js';
 import { InvalidField, inputField, openDialog } from './dialog.js';
-import { h, t, translation, icon, dated, monthName, pct, zh, DAY, popup, warnedTag } from './ui.js';
+import { h, t, translation, icon, dated, menuItem, monthName, pct, zh, DAY, popup, warnedTag } from './ui.js';
 
 /**
  * @typedef {{from: string, to: string}} Days
@@ -94,7 +94,7 @@ export const comparisons = (view, query, shown) =>
 /** @type {(shown: Days, words: string, options: Array, more?: Array) => HTMLElement} See `choices`. */
 export function periodMenu(shown, words, options, more) {
   const link = ([name, to, isChosen]) => h('a', { href: to, 'aria-current': isChosen && 'true' }, name),
-    dates = h('button', { type: 'button', onclick: () => chooseDates(shown) }, t('period.choose')),
+    dates = menuItem('period.choose', () => chooseDates(shown)),
     label = [h('span', { class: 'sr' }, t('period'), t('colon')), h('span', {}, words), icon('down', 14)];
   return popup({ id: 'period' }, label, h('div', {}, options.map(link), dates), more && h('div', { class: 'apart' }, more.map(link)));
 }

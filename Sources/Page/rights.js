@@ -1,6 +1,6 @@
 // The buttons on a customer's page for what that customer may ask of the shop.
 import { ask, href, may, names, renew, session } from './api.js';
-import { h, t, day, note, paragraph, titleOf, withManualLinks, DAY } from './ui.js';
+import { h, t, day, menuItem, note, paragraph, titleOf, withManualLinks, DAY } from './ui.js';
 import { openDialog, save } from './dialog.js';
 import { confirmWithPassword } from './password.js';
 import { personalDataPage } from './personal-data.js';
@@ -46,7 +46,7 @@ function erase(c) {
 /** @type {(c: Object) => Array<HTMLElement | false>} */
 export function rightsButtons(c) {
   if (!session.rights) return [];
-  const button = (key, act) => h('button', { type: 'button', onclick: () => act(c) }, t(key));
+  const button = (key, act) => menuItem(key, () => act(c));
   return [
     may('export') && consents().some(({ name }) => c.consents?.[name] !== false) && button('rights.opt', optOut),
     session.is_owner && button('rights.download', downloadData),

@@ -1,6 +1,6 @@
 // An owner's view: the users and, under `rfmd serve`, the connections, the limits and the backups.
 import { ask, renew, session } from './api.js';
-import { h, t, card, clock, day, icon, note, num, small, DAY } from './ui.js';
+import { h, t, plainButton, card, clock, day, note, num, small, warningStrip, DAY } from './ui.js';
 import { connectionsCard } from './connections.js';
 import { inputField, openDialog, save } from './dialog.js';
 import { confirmWithPassword } from './password.js';
@@ -8,9 +8,6 @@ import { peopleCard } from './people.js';
 
 // The configuration accepts a period of at most 400 days.
 const MAX_COUNT = 400;
-
-/** @type {(words: string, onclick: () => void) => HTMLElement} */
-const button = (words, onclick) => h('button', { type: 'button', class: 'button', onclick }, words);
 
 /** @type {(title: string, text: string, action: *) => HTMLElement} */
 const line = (title, text, action) => h('li', {}, h('div', {}, h('b', {}, title), h('p', {}, text)), action);
@@ -23,12 +20,12 @@ function limitButton(name, isSet, inputs) {
   const content = () => ({
     title: t(`limit.${name}`),
     text: t(`limit.${name}.text`),
-    action: t('limit.save'),
+    action: t('save'),
     alternative: isSet && t('limit.remove'),
     fields: h('div', { class: 'pairs' }, inputs),
   });
   const submit = (values, isRemoved) => ask(`settings/${name}`, {}, isRemoved ? {} : values).then(renew);
-  return button(t(`limit.${name}.change`), () => openDialog(content(), submit));
+  return plainButton(t(`limit.${name}.change`), () => openDialog(content(), submit));
 }
 
 /** @type {(settings: Object) => HTMLElement} */
@@ -60,7 +57,7 @@ function backupsCard({ makes_backups: isOn, last_backup: time }) {
       note(t(isNew ? 'backups.made' : 'backups.earlier'));
       renew();
     });
-  const last = line(t('backups.last'), made, button(title, download));
+  const last = line(t('backups.last'), made, plainButton(title, download));
   return card({ title: t('backups') }, isOn ? h('ul', { class: 'lines' }, last) : small(t('backups.off')));
 }
 
@@ -72,7 +69,7 @@ function resumeStrip(kind) {
     renew();
   };
   const open = () => confirmWithPassword({ title: t(`resume.${kind}`), text: t(`resume.${kind}.text`), action: t('resume') }, submit);
-  return h('div', { class: 'strip warned' }, icon('alert'), h('p', {}, t(`resume.${kind}`)), button(t('resume'), open));
+  return warningStrip(t(`resume.${kind}`), plainButton(t('resume'), open));
 }
 
 export default {

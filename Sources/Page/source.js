@@ -1,6 +1,6 @@
 // Says what is known about imported orders: up to which day they reach, and how the files were read.
 import { session, href, isFiles, mayUpload } from './api.js';
-import { h, t, icon, card, table, day, dated, totalMoney, plainTable, caution, paragraph, withManualLinks } from './ui.js';
+import { h, t, icon, card, table, day, dated, totalMoney, plainTable, caution, paragraph, warningStrip, withManualLinks } from './ui.js';
 
 /** @type {(kind?: string) => ?HTMLElement} The way to the upload, for those who may use it. */
 export const uploadLink = kind =>
@@ -20,11 +20,8 @@ export function knownOrdersNotice({ orders_known_until: time, orders_are_stale: 
 /** @type {(lastUpload: ?{doubts_amount: boolean}) => ?HTMLElement} Says that the import doubts the amounts. */
 export function doubtNotice(lastUpload) {
   if (!(isFiles() ? session.source.reading : lastUpload)?.doubts_amount) return null;
-  return h(
-    'div',
-    { class: 'strip warned doubt' },
-    icon('alert'),
-    h('p', {}, h('b', {}, t('doubt.title')), ' ', t(isFiles() ? 'doubt.files' : 'doubt.upload')),
+  return warningStrip(
+    [h('b', {}, t('doubt.title')), ' ', t(isFiles() ? 'doubt.files' : 'doubt.upload')],
     isFiles() && h('a', { class: 'button', href: href('operations') }, t('reading.check')),
   );
 }

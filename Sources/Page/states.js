@@ -1,6 +1,6 @@
 // What stands in a view's place when there are no figures, or none yet.
 import { address, href, isDemo, isFiles, maySetUp, mayUpload, rfmd, service, session, unscoped, ask } from './api.js';
-import { h, t, small, icon, dated, expander, withManualLinks } from './ui.js';
+import { h, t, plainButton, small, icon, dated, expander, withManualLinks } from './ui.js';
 import { connect } from './connections.js';
 import { addressAdvice } from './refusals.js';
 import { uploadLink } from './source.js';
@@ -44,7 +44,7 @@ export function empty() {
   const others = h('div', {}, h('p', {}, t('empty.text')), importing, connecting),
     fold = expander({ class: 'about' }, t('empty.others'), others);
   const connectShop = async () => connect((await ask('settings')).kinds.find(({ kind }) => kind === 'woocommerce')),
-    shop = maySetUp() && h('button', { type: 'button', class: 'button', onclick: connectShop }, t('empty.woocommerce'));
+    shop = maySetUp() && plainButton(t('empty.woocommerce'), connectShop);
   return notice('', 'upload', t('empty.title'), t('empty.upload'), uploadLink('primary'), shop, fold);
 }
 // Signing in by name and password.

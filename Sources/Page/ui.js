@@ -316,6 +316,9 @@ export function menu(owner, ...items) {
   return present.length ? popup({ class: 'quiet square' }, label, present) : null;
 }
 
+/** @type {(key: string, onclick: () => void) => HTMLElement} */
+export const menuItem = (key, onclick) => h('button', { type: 'button', onclick }, t(key));
+
 /**
  * A view's header. The first action that is present becomes the main one, and the others go into a menu.
  * @type {(title: *, lead: *, ...actions: *) => HTMLElement} `title` is the heading's words, or a <div> that holds it.
@@ -470,11 +473,17 @@ export const copier = (text, label, kind = 'quiet square') =>
 export const small = (...words) => h('p', { class: 'small' }, words);
 export const footnote = (...words) => h('p', { class: 'small footnote' }, words);
 export const caution = words => h('p', { class: 'warning' }, icon('alert'), words);
+/** @type {(words: string, onclick: () => void) => HTMLElement} */
+export const plainButton = (words, onclick) => h('button', { type: 'button', class: 'button', onclick }, words);
+/** @type {(words: *, action?: ?HTMLElement) => HTMLElement} */
+export const warningStrip = (words, action) => h('div', { class: 'strip warned' }, icon('alert'), h('p', {}, words), action);
 export const warnedTag = (...words) => h('span', { class: 'tag warned' }, words);
 // Tells controls with equal labels apart for a screen reader.
 export const whose = x => h('span', { class: 'sr' }, t('aside', { x }));
 export const fact = (name, value, note) =>
   h('div', { class: 'fact' }, h('dt', {}, name), h('dd', {}, value, note && h('small', {}, note)));
+/** @type {(...facts: ?HTMLElement[]) => HTMLElement} */
+export const factsCard = (...facts) => h('section', { class: 'card facts' }, h('dl', {}, facts));
 export const meter = share =>
   h('span', { class: 'bar', 'aria-hidden': 'true' }, h('i', { style: { width: `${share * 100}%` } }));
 export const expander = (props, title, ...body) => h('details', props, h('summary', {}, icon('right', 12), title), body);

@@ -1,5 +1,5 @@
 // What an upload's files contain and what they would change, shown before the manager confirms.
-import { h, t, icon, card, clock, day, dated, exactMoney, totalMoney, num, DAY, fact, plainTable } from './ui.js';
+import { h, t, icon, card, clock, day, dated, exactMoney, totalMoney, num, DAY, fact, plainTable, warningStrip } from './ui.js';
 import { cellCards, doubtWarning, totalCard } from './source.js';
 import { folded } from './upload-meaning.js';
 import { downloadButton, reportButton } from './upload-problems.js';
@@ -71,8 +71,7 @@ export function preview(result, choose) {
     { reading, comparison } = result,
     continuesFiles = Boolean(comparison.known_until) && comparison.is_announced && comparison.new.orders > 0,
     isLate = continuesFiles && Date.now() - Date.parse(last) > LATE_MS,
-    isOmission = ({ kind }) => kind === 'omitted',
-    caution = words => h('p', { class: 'strip warned' }, icon('alert'), words);
+    isOmission = ({ kind }) => kind === 'omitted';
   const facts = [
     t('n.orders', { n: orders }),
     t('n.customers', { n: customers }),
@@ -81,10 +80,10 @@ export function preview(result, choose) {
   ];
   return [
     reading.doubts.filter(isOmission).map(doubtWarning),
-    comparison.is_unfamiliar && caution(t('contents.unfamiliar')),
-    reading.doubts_amount && caution(t('contents.doubt')),
-    comparison.has_gap && caution(t('contents.gap', { a: dated(comparison.known_until), b: dated(first) })),
-    isLate && caution(t('contents.late')),
+    comparison.is_unfamiliar && warningStrip(t('contents.unfamiliar')),
+    reading.doubts_amount && warningStrip(t('contents.doubt')),
+    comparison.has_gap && warningStrip(t('contents.gap', { a: dated(comparison.known_until), b: dated(first) })),
+    isLate && warningStrip(t('contents.late')),
     h('p', {}, facts.filter(Boolean).join(' · ')),
     // A file of refunds alone has no total to compare.
     (orders > 0 || reading.warnings.length > 0) && totalCard({ ...reading, doubts: reading.doubts.filter(each => !isOmission(each)) }, choose),
@@ -96,12 +95,7 @@ export function preview(result, choose) {
 export const optOutsCard = ({ people: n, examples, rows_left_out: leftOut }, { matching, customers }) =>
   card(
     { title: t('optouts.title', { n }), note: leftOut > 0 && t('optouts.left', { n: leftOut }) },
-    h(
-      'div',
-      { class: 'strip warned' },
-      icon('alert'),
-      h('p', {}, h('b', {}, t('optouts.matching', { n: matching, all: customers })), ' ', t('optouts.effect')),
-    ),
+    warningStrip([h('b', {}, t('optouts.matching', { n: matching, all: customers })), ' ', t('optouts.effect')]),
     plainTable(t('optouts.examples'), [{ head: t('optouts.examples'), cell: address => h('bdi', {}, address) }], examples),
   );
 

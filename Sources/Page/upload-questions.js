@@ -1,5 +1,5 @@
 // The import's questions as a form, and the answers that an upload was read with. An answer is a text `OPTION=VALUE`.
-import { h, t, translation, card, clock, day, totalMoney } from './ui.js';
+import { h, t, plainButton, translation, card, clock, day, totalMoney } from './ui.js';
 import { tableName } from './source.js';
 import { problemBox, reportButton } from './upload-problems.js';
 
@@ -89,8 +89,8 @@ export const formAnswers = (questions, values) =>
 /** @type {(upload: Object, submit: (answers: string[]) => void) => ?HTMLElement} Offers a built-in mapping once. */
 export function mappingOffer({ result: { suggested_mapping: name }, answers }, submit) {
   if (!name || answers.includes(`mapping=${name}`)) return null;
-  const button = h('button', { class: 'button', onclick: () => submit([`mapping=${name}`]) }, t('upload.mapping.use'));
-  return h('div', { class: 'strip' }, h('p', {}, t('upload.mapping.offer', { name: valueText('mapping', name) })), button);
+  const accept = plainButton(t('upload.mapping.use'), () => submit([`mapping=${name}`]));
+  return h('div', { class: 'strip' }, h('p', {}, t('upload.mapping.offer', { name: valueText('mapping', name) })), accept);
 }
 
 /** @type {(refusal: Object, submit: (answers: string[]) => void, cancelButton: HTMLElement) => HTMLElement} */
@@ -134,7 +134,7 @@ export function answersCard({ answers, remembered }, reset) {
       title: t(remembered ? 'answers.remembered' : 'answers.given'),
       note: remembered ? null : t('answers.note'),
       kind: 'answers',
-      more: h('button', { type: 'button', class: 'button', onclick: reset }, t('answers.change')),
+      more: plainButton(t('answers.change'), reset),
     },
     [...values].map(line),
   );

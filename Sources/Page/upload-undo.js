@@ -1,6 +1,6 @@
 // Lets a manager take back the latest upload or import, after saying what cannot be taken back.
 import { ask, renew } from './api.js';
-import { h, t, icon, clock, day } from './ui.js';
+import { h, t, plainButton, icon, clock, day } from './ui.js';
 import { InvalidField, openDialog } from './dialog.js';
 import { explained } from './refusals.js';
 
@@ -41,6 +41,6 @@ export function undoStrip(undo) {
   if (undo.running) return strip(h('p', {}, t(undo.problem ? 'upload.undo.held' : 'upload.undo.running', words(undo))));
   return strip(
     h('p', {}, undo.problem && h('b', {}, t('upload.undo.failed'), ' '), t('upload.undo.offer', words(undo))),
-    h('button', { type: 'button', class: 'button', onclick: () => confirmUndo(undo) }, t('upload.undo')),
+    plainButton(t('upload.undo'), () => confirmUndo(undo)),
   );
 }

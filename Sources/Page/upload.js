@@ -1,6 +1,6 @@
 // The view in which a manager uploads exports. The server keeps the open upload, so a reload continues where it was.
 import { ask, href, mayUpload, renew, Refusal } from './api.js';
-import { h, t, small, icon, card, clock, day, num, sum, warnedTag } from './ui.js';
+import { h, t, plainButton, small, icon, card, clock, day, num, sum, warnedTag } from './ui.js';
 import { authorName, explained } from './refusals.js';
 import { confirmationForm } from './upload-meaning.js';
 import { problemBox } from './upload-problems.js';
@@ -186,7 +186,7 @@ function openParts(upload) {
     ownUploads.delete(id);
     return cancel(id);
   };
-  const cancelButton = h('button', { type: 'button', class: 'button', onclick: () => act(abandon) }, t('upload.cancel'));
+  const cancelButton = plainButton(t('upload.cancel'), () => act(abandon));
   if (state === 'sending') return [progressCard(upload), small(t('upload.sending.note'))];
   if (state === 'ready') {
     const confirm = () => act(() => ask(`uploads/${id}/confirm`, { reading: upload.reading }, undefined, 'POST')),

@@ -289,7 +289,7 @@ def own_upload_notices_on_overview(place: Place) -> None:
             visit.open("overview", ".primary[href='#/upload']")
             for selector in (".known", "#fresh") if is_stale else ("#fresh",):
                 expect_text(visit, selector, day)
-            expect(visit.page.locator(".known, .doubt").count() == 2 * is_stale, "the warnings are wrong")
+            expect(visit.page.locator(".strip.warned").count() == 2 * is_stale, "the warnings are wrong")
             look(visit, "overview")
             for address, words in zip(("campaigns", addresses(place)[-1]), waits, strict=True):
                 show(visit, address)
@@ -297,7 +297,7 @@ def own_upload_notices_on_overview(place: Place) -> None:
             visit.quiet()
     with Visit(place, state="files") as visit:
         alter(visit, "session", lambda answer: answer["source"]["reading"].update(doubts_amount=True))
-        expect_text(visit.open("overview"), ".doubt", "The amounts may be wrong", "Check how the data was read")
+        expect_text(visit.open("overview"), ".strip.warned", "The amounts may be wrong", "Check how the data was read")
         expect(not visit.page.locator(".known").count(), "explored files wait for an upload")
 
 
