@@ -83,8 +83,7 @@ enum ImportCommand {
         var output: AtomicFile?
         if let target = invocation.importTarget, target != "-" {
             for source in paths + invocation.customerFiles where AtomicFile.isSame(target, source) {
-                throw ImportedFiles.Refused(
-                    refusal: Refusal(ofOption: "--output '\(target)' is also an input file, and would be overwritten"))
+                throw refuseOption("--output '\(target)' is also an input file, and would be overwritten")
             }
             output = try AtomicFile(target)
         }
@@ -117,9 +116,7 @@ enum ImportCommand {
         var suggestsAnnouncing = false
         if sends || compares {
             guard let configuration else {
-                throw ImportedFiles.Refused(
-                    refusal: Refusal(
-                        ofOption: "--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE"))
+                throw refuseOption("--\(sends ? "send" : "compare") needs your rfmd configuration: add --config FILE")
             }
             try requireSendable(importer, configuration, imported.layout)
             let options = invocation.sendingOptions(for: imported, configuration)
@@ -195,11 +192,13 @@ enum ImportCommand {
 
     static func requireProfileTime(_ importer: Importer) throws {
         guard importer.lacksProfileTime else { return }
-        throw ImportedFiles.Refused(
-            refusal: Refusal(
-                ofOption:
-                    "--customers: the file does not say when it was exported, so its values could override newer ones. "
-                    + "Pass the export time, for example --exported 2026-11-23T09:00:00Z"))
+        throw refuseOption(
+            "--customers: the file does not say when it was exported, so its values could override newer ones. "
+                + "Pass the export time, for example --exported 2026-11-23T09:00:00Z")
+    }
+
+    private static func refuseOption(_ message: String) -> ImportedFiles.Refused {
+        ImportedFiles.Refused(refusal: Refusal(ofOption: message))
     }
 
     static func requireSendable(_ importer: Importer, _ configuration: Configuration, _ layout: Digest? = nil) throws {

@@ -112,8 +112,7 @@ enum InitCommand {
 
     /// Returns the indexes of the inputs that the user has not confirmed. At the end of input, it asks no further.
     private static func interview(about draft: inout ConfigurationDraft, at terminal: Prompt?) throws -> [Int] {
-        let advice = "Nobody has answered for a minute, so rfmd goes on as it does with --yes."
-        var terminal = terminal?.givingUp(afterSeconds: 60, saying: advice)
+        var terminal = terminal?.givingUp(afterSeconds: 60, andThen: "rfmd goes on as it does with --yes")
         var unconfirmed: [Int] = []
         for index in draft.inputs.indices {
             if let prompt = terminal, draft.inputs[index].needsConfirmation {

@@ -11,21 +11,13 @@ struct Prompt {
     /// input if it is also a terminal, or from the controlling terminal if standard input is a pipe or a file.
     init?() {
         guard isatty(STDERR_FILENO) == 1 else { return nil }
-        if isatty(STDIN_FILENO) == 1 {
-            self.init(readLine: { Prompt.line(from: STDIN_FILENO) }, write: { printError($0) })
-            return
+        if isatty(STDIN_FILENO) != 1 {
+            var status = stat()
+            guard fstat(STDIN_FILENO, &status) == 0, [S_IFIFO, S_IFREG].contains(status.st_mode & S_IFMT),
+                tcgetpgrp(STDERR_FILENO) == getpgrp()
+            else { return nil }
         }
-        var status = stat()
-        guard fstat(STDIN_FILENO, &status) == 0, [S_IFIFO, S_IFREG].contains(status.st_mode & S_IFMT),
-            tcgetpgrp(STDERR_FILENO) == getpgrp()
-        else { return nil }
-        self.init(
-            readLine: {
-                let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
-                if terminal < 0 { return nil }
-                defer { close(terminal) }
-                return Prompt.line(from: terminal)
-            }, write: { printError($0) })
+        self.init(readLine: { Prompt.withTerminal(Prompt.line) }, write: { printError($0) })
     }
 
     init(readLine: @escaping () -> String?, write: @escaping (String) -> Void) {
@@ -50,24 +42,15 @@ struct Prompt {
 
     /// Returns a prompt whose input ends if the first question gets no answer in time. A script may have a terminal too, as
     /// under `ssh -t`. Once somebody has answered, the prompt waits as long as it takes.
-    func givingUp(afterSeconds seconds: Int32, saying farewell: String) -> Prompt {
+    func givingUp(afterSeconds seconds: Int32, andThen consequence: String) -> Prompt {
         var isAttended = false
         func patientLine() -> String? {
-            isAttended = isAttended || Prompt.hasLine(withinSeconds: seconds)
+            isAttended = isAttended || Prompt.withTerminal { Prompt.hasLine($0, withinSeconds: seconds) }
             if isAttended { return readLine() }
-            show("\n\(farewell)")
+            show("\nNobody has answered for \(seconds) seconds, so \(consequence).")
             return nil
         }
         return Prompt(readLine: patientLine, write: write)
-    }
-
-    private static func hasLine(withinSeconds seconds: Int32) -> Bool {
-        let terminal = isatty(STDIN_FILENO) == 1 ? dup(STDIN_FILENO) : open("/dev/tty", O_RDONLY | O_CLOEXEC)
-        defer { close(terminal) }
-        var input = pollfd(fd: terminal, events: Int16(POLLIN), revents: 0)
-        var ready: Int32
-        repeat { ready = poll(&input, 1, seconds * 1_000) } while ready < 0 && errno == EINTR
-        return ready > 0
     }
 
     /// Asks once, and does not show what is typed.
@@ -101,6 +84,21 @@ struct Prompt {
     func show(_ text: String) {
         write(
             String(String.UnicodeScalarView(text.unicodeScalars.map { $0 != "\n" && $0.isTerminalControl ? " " : $0 })))
+    }
+
+    /// Passes the descriptor from which answers are read, or -1 if the terminal is gone.
+    private static func withTerminal<Result>(_ use: (Int32) -> Result) -> Result {
+        if isatty(STDIN_FILENO) == 1 { return use(STDIN_FILENO) }
+        let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
+        defer { close(terminal) }
+        return use(terminal)
+    }
+
+    private static func hasLine(_ descriptor: Int32, withinSeconds seconds: Int32) -> Bool {
+        var input = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        var ready: Int32
+        repeat { ready = poll(&input, 1, seconds * 1_000) } while ready < 0 && errno == EINTR
+        return ready > 0
     }
 
     /// Reads one byte at a time, so that type-ahead input is left for the next question.
