@@ -122,12 +122,14 @@ final class Failover: Sendable {
     // MARK: The thread
 
     private func takePart(mayResume: inout Bool) throws {
-        try requireCockpitUnlessAlone(isMember: false)
+        // Some destinations may need no contacts. So without a cockpit, a sender still continues its own work if no other
+        // could replace it, but it does not take over another's.
+        let cockpitProblem = askCockpit()
+        if let cockpitProblem, hasOtherSenders(isMember: false) { throw cockpitProblem }
         if try setting.client.topics()[setting.log.partition.topic] == nil { try createTopic() }
         let log = try setting.log.reading(setting.client.reader("failover", endsAtLastStableOffset: true)) {}
-        // Without a cockpit, a sender may continue its own work, but does not take over another's.
         var continuesOwnWork = SenderElection.formerName(of: setting.client.instance, in: log) != nil
-        if !continuesOwnWork { try askCockpit() }
+        if let cockpitProblem, !continuesOwnWork { throw cockpitProblem }
         let election = try SenderElection(setting.senders, log, mayResume: mayResume)
         state.withLock { [wake = election.source.wake] in $0.wake = wake }
         defer {
@@ -152,7 +154,7 @@ final class Failover: Sendable {
                 state.withLock { $0.problem = election.problem }
             }
             if TrustedClock.monotonic() - askedAt >= Self.cockpitMilliseconds {
-                if continuesOwnWork { try requireCockpitUnlessAlone(isMember: true) } else { try askCockpit() }
+                if let problem = askCockpit(), !continuesOwnWork || hasOtherSenders(isMember: true) { throw problem }
                 askedAt = TrustedClock.monotonic()
             }
             election.source.wait(timeout: Self.commitMilliseconds)
@@ -222,21 +224,19 @@ final class Failover: Sendable {
 
     // MARK: The cockpit
 
-    private func askCockpit() throws(TextFailure) {
+    /// Returns a problem if a destination needs contacts, and the cockpit does not answer.
+    private func askCockpit() -> TextFailure? {
+        guard let destination = state.withLock(\.lookups).first else { return nil }
         do throws(TextFailure) {
-            for destination in state.withLock(\.lookups).prefix(1) {
-                try ContactLookup(for: destination)?.checkCockpit()
-            }
-        } catch { throw TextFailure(text: "a destination needs contacts, but \(error.text)") }
+            try ContactLookup(for: destination)?.checkCockpit()
+            return nil
+        } catch { return TextFailure(text: "a destination needs contacts, but \(error.text)") }
     }
 
-    /// A sender that no other could replace does without a cockpit, because some destinations may need no contacts.
-    /// After a crash, its own former session counts as another sender until it has expired.
-    private func requireCockpitUnlessAlone(isMember: Bool) throws(TextFailure) {
-        do { try askCockpit() } catch {
-            let members = (try? setting.senders.instances(reading: []).members.count) ?? 0
-            if members > (isMember ? 1 : 0) { throw error }
-        }
+    /// After a crash, this sender's own former session counts as another sender until it has expired.
+    private func hasOtherSenders(isMember: Bool) -> Bool {
+        let members = (try? setting.senders.instances(reading: []).members.count) ?? 0
+        return members > (isMember ? 1 : 0)
     }
 
     /// Makes an active sender give way to a standby if its cockpit has not answered for a while. The questions have a
@@ -250,7 +250,7 @@ final class Failover: Sendable {
                 contentAt = TrustedClock.monotonic()
                 return
             }
-            let shouldStay = lookup.latest { (try? failover.requireCockpitUnlessAlone(isMember: true)) != nil }
+            let shouldStay = lookup.latest { failover.askCockpit() == nil || !failover.hasOtherSenders(isMember: true) }
             if shouldStay.value != false { contentAt = TrustedClock.monotonic() }
             guard TrustedClock.monotonic() - contentAt >= patienceMilliseconds else { return }
             throw TextFailure(text: "a destination needs contacts, but this machine's cockpit no longer answers")
