@@ -66,7 +66,8 @@ PROPERTIES
     "$KAFKA_HOME/bin/kafka-server-start.sh" "$folder/broker.properties" > "$folder/broker.log" 2>&1 &
     broker=$!
     disown
-    trap 'kill -KILL "$broker"' EXIT
+    # The broker ends by itself once its folder is removed.
+    trap 'kill -KILL "$broker" 2> /dev/null || true' EXIT
     {
         "$KAFKA_HOME/bin/kafka-topics.sh" --bootstrap-server "localhost:$port" --command-config "$folder/client.properties" \
             --create --topic shop.events --partitions 2 &&
