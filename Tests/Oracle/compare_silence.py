@@ -102,7 +102,8 @@ class SilenceOracle(PlaybookOracle):
 
 
 class SilenceWorkload:
-    """A shop that sells by day for five weeks. On some days its orders are lost, or arrive without an amount."""
+    """A shop that sells by day for five weeks. On some days its orders are lost, or arrive without an amount.
+    Unpaid orders, which need none, then arrive between them."""
 
     def __init__(self, seed):
         random, start = Random(seed), instant("2024-03-04T00:00:00Z")
@@ -126,6 +127,9 @@ class SilenceWorkload:
                 else:
                     event |= {"type": "purchase"} | ({} if fault and time > begins else {"amount": "20"})
                 self.lines.append(json.dumps(event).encode() + b"\n")
+                if event["type"] == "purchase" and "amount" not in event:
+                    unpaid = event | {"type": "order", "order_id": event["event_id"], "status": "pending"}
+                    self.lines.append(json.dumps(unpaid).encode() + b"\n")
         self.until = [stamp(start + 37 * DAY)]
 
 

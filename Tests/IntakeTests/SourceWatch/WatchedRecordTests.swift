@@ -33,6 +33,38 @@ import Testing
         #expect(try problem(afterBatchOf: brokenClick) == nil)
     }
 
+    /// Returns the problem after records of these kinds, of which the mapping knows `created`, `cancelled` and `rule`.
+    private func problem(afterKinds kinds: [String], rule: String) throws -> Flow.Problem? {
+        let configuration = try configuration(
+            """
+            inputs:
+              - topic: shop
+                format: mapped
+                fields: { customer_id: /user, order_id: /id, amount: /total, occurred_at: /at }
+                events:
+                  - { type: order, when: { /kind: created }, fields: { status: { value: pending } } }
+                  - { type: order, when: { /kind: cancelled }, fields: { status: { value: gone } } }
+                  - \(rule)
+                  - { type: reject, expected: a known kind }
+            """)
+        let mapper = RecordMapper(try #require(configuration.sources.first), owners: TestOwners())
+        let watch = SourceWatch(configuration.watchOptions, now: 0)
+        for (id, kind) in kinds.enumerated() {
+            let record = #"{"kind":"\#(kind)","user":"7","id":\#(id),"total":5,"at":"2025-09-01T10:00:00Z"}"#
+            watch.note(mapper.texts(record).outcome, of: mapper, from: watch["shop"], arrivedAt: nil)
+        }
+        return try #require(watch.status.first { $0.isSourceOrders }).problem
+    }
+
+    @Test func onlyASaleShowsThatSalesCanBeRead() throws {
+        let sale = "{ type: purchase, when: { /kind: paid } }"
+        let kinds = ["paid", "created", "renamed", "created", "renamed", "cancelled", "renamed", "created"]
+        #expect(try problem(afterKinds: kinds, rule: sale) == .unreadable)
+        #expect(try problem(afterKinds: kinds + ["paid"], rule: sale) == nil)
+        // A topic without sales could otherwise never recover.
+        #expect(try problem(afterKinds: kinds, rule: "{ type: skip, when: { /kind: paid } }") == nil)
+    }
+
     /// Only the inputs that pass through the intake are watched, so `wait_for_orders` could miss the others' silence.
     @Test(arguments: [
         ("{ topic: a }", ["a"]),

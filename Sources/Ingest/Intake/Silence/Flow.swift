@@ -48,7 +48,7 @@ package final class Flow {
     /// The rhythm's `overdueSlot`, once it has been needed. It is the largest number if there is none.
     private var overdueSlot: Int64?
     /// The orders that were rejected since the latest live one.
-    private var rejectedOrders = 0
+    private(set) var rejectedOrders = 0
     private(set) var gap: ClosedRange<Int64>?
     /// What an operator has declared real: the silence after a slot, and the orders that had been rejected by then.
     private var accepted: (slot: Int64, rejectedOrders: Int)?

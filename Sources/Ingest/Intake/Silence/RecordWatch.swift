@@ -1,5 +1,6 @@
 // Notices a source whose records arrive, but give no event (docs/operate/monitor.md), or whose snapshot follows its live
 // records. The intake stores what the watch has seen, because a restart does not read those records again.
+import Codec
 import Model
 
 /// The latest records of a source that gave no event. Those that are skipped on purpose neither count nor end the run.
@@ -53,7 +54,7 @@ package final class RecordWatch {
     /// so those count only until an event has shown that the format fits.
     package func note(_ outcome: RecordMapper.Outcome, of mapper: RecordMapper, isSelective: Bool) {
         switch outcome {
-        case .events where awaitsEvent && !mapper.events.allSatisfy(\.isUnpaidOrder): noteEvent()
+        case .events where awaitsEvent && !mapper.hasReadNoSale: noteEvent()
         case .rejected where unused.rejected < UnusedRecords.limit:
             (unused.rejected, isUnsaved) = (unused.rejected + 1, true)
         case .skipped(.noMatchingRule) where unused.unmatched < UnusedRecords.limit:
@@ -84,6 +85,12 @@ package final class RecordWatch {
 }
 
 extension RecordMapper {
+    /// True if the latest record had only unpaid or cancelled orders, in a source that may also have sales. Such an order
+    /// needs no amount, so it does not show that the sales can be read.
+    var hasReadNoSale: Bool {
+        events.allSatisfy { $0.kind == .order && !$0.isOrder } && mapping.events.contains(where: \.mayBeSale)
+    }
+
     /// True if the format knows the latest record as a customer's, whose rule is off until an attribute is declared.
     fileprivate var describesCustomer: Bool {
         (view.root.map(items) ?? []).contains { item in
@@ -93,7 +100,9 @@ extension RecordMapper {
     }
 }
 
-extension RecordMapper.Event {
-    /// An unpaid order needs no amount, so it does not show that the paid ones can be read.
-    fileprivate var isUnpaidOrder: Bool { kind == .order && json.contains(#""status":"pending""#.utf8) }
+extension SourceMapping.Event {
+    fileprivate var mayBeSale: Bool {
+        if kind == .order, case .constant(let status)? = fields[.status]?.first { return status == "counts" }
+        return kind == .purchase || kind == .order
+    }
 }

@@ -156,6 +156,7 @@ package final class SourceWatch {
     {
         if let status = mapper.guessedStatus { statuses.note(status, in: mapper.mapping) }
         guard case .rejected = outcome else {
+            if let source, source.orders.rejectedOrders > 0, case .events = outcome, mapper.hasReadNoSale { return }
             for case (let kind, let isBackfill, let time?) in mapper.contents {
                 note(kind, at: time, from: isBackfill ? nil : source, arrivedAt: arrivedAt)
             }
