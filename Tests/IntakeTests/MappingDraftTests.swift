@@ -48,6 +48,23 @@ import Testing
         #expect(try draft.replay(then: event("QuoteSent", order: 2)).buyers == ["c1": [1, 1050]])
     }
 
+    @Test(arguments: [("meta", "type"), ("metadata", "type"), ("header", "kind"), ("info", "name"), ("sys", "what")])
+    func aKindIsFoundInsideAnyObject(holder: String, name: String) throws {
+        let history = [("created", 1), ("paid", 1), ("created", 2), ("paid", 2), ("cancelled", 2), ("created", 3)]
+        let lines = history.map { kind, order in row(order, #""\#(holder)":{"\#(name)":"order.\#(kind)"}"#) }
+        let draft = try InitialDraft(TopicSample(lines: lines.joined(separator: "\n")))
+        #expect(try draft.replay().buyers == ["7": [1, 1050]], "\(draft.draft.text)")
+    }
+
+    @Test(arguments: ["amount", "refund_amount"]) func aRefundWhoseAmountIsRenamedRefundsNothing(name: String) throws {
+        func refund(_ number: Int, amountAt name: String) -> String {
+            #"{"event_type":"order_refunded","event_id":"r\#(number)","order_id":1,"customer_id":"c1","\#(name)":2.00,"time":"2025-04-02T10:00:00Z"}"#
+        }
+        let draft = try draft(event("order_paid", order: 1), refund(1, amountAt: name))
+        let result = try draft.replay(then: refund(2, amountAt: "value"))
+        #expect(result.buyers == ["c1": [1, 850]] && result.rejected == 1, "\(draft.draft.text)")
+    }
+
     @Test func theLineOfAWarningSettlesIt() throws {
         let draft = try draft(event("order_paid", order: 1), event("frobnicated", order: 2))
         let line = try #require(draft.draft.inputs[0].reading?.doubts.first?.line)

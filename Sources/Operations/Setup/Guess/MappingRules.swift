@@ -80,6 +80,7 @@ struct MappingRules {
                 let values = conditions(column.values.filter { $0.meaning == meaning })
                 return conditions(carriers).flatMap { kind in values.map { kind + $0 } }
             }
+            if meaning == .refund { lines += rejectionWithoutAmount(conditions(kinds) + byStatus) }
             lines += rule(meaning, conditions(kinds) + byStatus)
         }
         // A message without an amount can cancel its order, but cannot make it count.
@@ -121,19 +122,39 @@ struct MappingRules {
         let isAllUnknown = guess.kinds.allSatisfy { $0.meaning == .unknown }
         guard guess.format == nil || guess.isTable, !paths.isEmpty || isAllUnknown else { return [] }
         let expected =
-            "a known value at \(paths.joined(separator: " and ")): add this record's to the input's events, and replay it"
+            "a known value at \(paths.joined(separator: " and ")): add its value to the input's events, and replay it"
         return [
             "- type: reject   # any other record becomes a dead letter", "  expected: \(YAMLText.quoted(expected))",
         ]
+    }
+
+    /// A refund without an amount refunds its whole order. If the sample has none, a producer has more likely renamed
+    /// the field.
+    private func rejectionWithoutAmount(_ refunds: [Condition]) -> [String] {
+        let amounts = (guess.refundAmount.map { [$0] } ?? guess.fields.amounts).map(\.field)
+        let rows = guess.rows(meaning: .refund)
+        guard guess.format == nil, !guess.fields.orders.isEmpty, !rows.isEmpty, !refunds.isEmpty,
+            rows.allSatisfy({ amounts.value(in: $0) != nil }),
+            // A refund that is known by its negative amount cannot lack it.
+            !amounts.contains(where: { amount in guess.kinds.contains { $0.path == amount.path } })
+        else { return [] }
+        let missing = amounts.map { "\(YAMLText.key($0.path)): null" }
+        let expected = "a refund's amount at \(amounts[0].path): correct the input's events, and replay it"
+        return ["- type: reject   # without this entry, a refund that lacks its amount refunds the whole order"]
+            + when(refunds.map { $0 + missing }) + ["  expected: \(YAMLText.quoted(expected))"]
+    }
+
+    private func when(_ conditions: [Condition]) -> [String] {
+        let alternatives = conditions.contains([]) ? [] : conditions.map { "{ \($0.joined(separator: ", ")) }" }
+        return alternatives.count > 1
+            ? ["  when:"] + alternatives.map { "    - \($0)" } : alternatives.map { "  when: \($0)" }
     }
 
     private func rule(_ meaning: Meaning, _ conditions: [Condition]) -> [String] {
         if conditions.isEmpty { return [] }
         let (type, fields) = event(meaning)
         var lines = ["- type: \(type)" + (type == meaning.rawValue ? "" : "   # \(meaning.explanation)")]
-        let alternatives = conditions.contains([]) ? [] : conditions.map { "{ \($0.joined(separator: ", ")) }" }
-        if alternatives.count == 1 { lines.append("  when: \(alternatives[0])") }
-        if alternatives.count > 1 { lines += ["  when:"] + alternatives.map { "    - \($0)" } }
+        lines += when(conditions)
         if meaning == .order && guess.repeats == .lines { lines.append("  same_order: add") }
         return lines + (fields.isEmpty ? [] : ["  fields: { \(fields.joined(separator: ", ")) }"])
     }

@@ -57,6 +57,9 @@ extension SampleField {
         "type", "kind", "typ", "tipo", "name", "key", "detail", "meta", "x",
     ]
 
+    /// The objects in which a record describes itself.
+    private static let headerWords: Set<Substring> = ["meta", "metadata", "header", "headers", "envelope"]
+
     private var words: [Substring] { name.normalised.split(separator: " ") }
 
     /// True for a name such as `event_type` or `action`, and for the header in which Spring names a class.
@@ -70,10 +73,18 @@ extension SampleField {
             || path == "header/__TypeId__" || words == ["detail", "type"]
     }
 
-    /// True for a name such as `type` or `order_type`, which may name the event or only describe the order.
+    /// True for a name such as `type`, `meta.type` or `order_type`, which may name the event or only describe the order.
     var namesType: Bool {
         (own.isType || own.normalised == "kind") && !name.hasAny([.paid, .customer, .item])
-            && (words.count == 1 || name.hasAny([.order, .transaction]) || own.normalised.hasPrefix("record"))
+            && (words.count(where: { !Self.headerWords.contains($0) }) == 1 || name.hasAny([.order, .transaction])
+                || own.normalised.hasPrefix("record"))
+    }
+
+    /// True if most values tell of an order, and not all the same, as `order.paid` and `order.cancelled` do.
+    private func listsOrderEvents(_ texts: [String]) -> Bool {
+        // A sentence, such as a note or a log line, has spaces.
+        let stages = texts.filter { !$0.contains(" ") && ColumnName($0).has(.order) }.compactMap(OrderStage.init(kind:))
+        return 2 * stages.count > texts.count && Set(stages.filter { $0 != .click }).count > 1
     }
 
     /// `order` is the field that the names show to be the order's number.
@@ -85,10 +96,13 @@ extension SampleField {
         else { return 0 }
         let isNamed = namesEvent || namesType
         // Under any other name, only the values can show that they are kinds.
-        guard isNamed || !isStatus && (own.isType || ["name", "subject"].contains(own.normalised)) else { return 0 }
+        guard isNamed || !isStatus else { return 0 }
         let stages = texts.compactMap(OrderStage.init(kind:))
-        if !isNamed && (2 * stages.count <= texts.count || depth > 0 || words.count > 1 && Set(stages).count < 2) {
-            return 0
+        if !isNamed && !listsOrderEvents(texts) {
+            let mayNameKind = depth == 0 && (own.isType || ["name", "subject"].contains(own.normalised))
+            guard mayNameKind, 2 * stages.count > texts.count, words.count == 1 || Set(stages).count > 1 else {
+                return 0
+            }
         }
         if !namesEvent && !stages.contains(where: { $0.isRefund || $0 == .click || $0 == .cancelled }) {
             // A type that every order keeps, such as `online`, describes the order.
