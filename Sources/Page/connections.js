@@ -67,7 +67,7 @@ function actions({ id, kind, removable, fields, test_to: testTo }) {
   };
   const remove = () => {
     const text = t(kind === 'woocommerce' ? 'connection.remove.shop' : 'connection.remove.text');
-    confirmWithPassword({ title: t('connection.remove.title', { name }), text, action: t('connection.remove') }, values =>
+    confirmWithPassword({ title: t('access.remove.title', { name }), text, action: t('connection.remove') }, values =>
       ask('settings/disconnect', {}, { ...values, id }).then(renew));
   };
   return [

@@ -231,6 +231,7 @@ function disclosure(cohorts) {
     cells = rows.flatMap(cohort => cohort.retained),
     known = cells.filter(cell => cell.share !== null);
   return about(
+    t('meaning.revenue'),
     t('revenue.meaning'),
     t('revenue.no.guests'),
     known.length && [
