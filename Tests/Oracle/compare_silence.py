@@ -68,8 +68,10 @@ class SilenceOracle(PlaybookOracle):
         elif isinstance(record, Event):
             self._pass_time(record.time)
             if record.kind == "purchase":
-                self.slots.add(record.time // SLOT)
                 self.rejected_in_a_row = 0
+            # An unpaid order ends a silence, but does not show that the paid ones can be read.
+            if record.kind in ("purchase", "order") and self.rejected_in_a_row < 3:
+                self.slots.add(record.time // SLOT)
                 self._end(record.time)
         super().apply(record, number)
 

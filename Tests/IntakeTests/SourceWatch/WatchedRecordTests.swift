@@ -33,8 +33,10 @@ import Testing
         #expect(try problem(afterBatchOf: brokenClick) == nil)
     }
 
-    /// Returns the problem after records of these kinds, of which the mapping knows `created`, `cancelled` and `rule`.
-    private func problem(afterKinds kinds: [String], rule: String) throws -> Flow.Problem? {
+    /// Sends one record of each kind, a minute apart. The mapping knows `created` and `cancelled`, and has `rule`.
+    private func orders(afterKinds kinds: [String], rule: String = "{ type: purchase, when: { /kind: paid } }") throws
+        -> Flow.Status
+    {
         let configuration = try configuration(
             """
             inputs:
@@ -50,19 +52,23 @@ import Testing
         let mapper = RecordMapper(try #require(configuration.sources.first), owners: TestOwners())
         let watch = SourceWatch(configuration.watchOptions, now: 0)
         for (id, kind) in kinds.enumerated() {
-            let record = #"{"kind":"\#(kind)","user":"7","id":\#(id),"total":5,"at":"2025-09-01T10:00:00Z"}"#
+            let record = #"{"kind":"\#(kind)","user":"7","id":\#(id),"total":5,"at":"2025-09-01T10:0\#(id):00Z"}"#
             watch.note(mapper.texts(record).outcome, of: mapper, from: watch["shop"], arrivedAt: nil)
         }
-        return try #require(watch.status.first { $0.isSourceOrders }).problem
+        return try #require(watch.status.first { $0.isSourceOrders })
     }
 
     @Test func onlyASaleShowsThatSalesCanBeRead() throws {
-        let sale = "{ type: purchase, when: { /kind: paid } }"
         let kinds = ["paid", "created", "renamed", "created", "renamed", "cancelled", "renamed", "created"]
-        #expect(try problem(afterKinds: kinds, rule: sale) == .unreadable)
-        #expect(try problem(afterKinds: kinds + ["paid"], rule: sale) == nil)
+        #expect(try orders(afterKinds: kinds).problem == .unreadable)
+        #expect(try orders(afterKinds: kinds + ["paid"]).problem == nil)
         // A topic without sales could otherwise never recover.
-        #expect(try problem(afterKinds: kinds, rule: "{ type: skip, when: { /kind: paid } }") == nil)
+        #expect(try orders(afterKinds: kinds, rule: "{ type: skip, when: { /kind: paid } }").problem == nil)
+    }
+
+    /// Otherwise one dead letter would make a shop seem silent whose payments are confirmed once a day.
+    @Test func anUnpaidOrderIsStillADeliveryAfterOneRejection() throws {
+        #expect(try orders(afterKinds: ["paid", "renamed", "created"]).latest == utc("2025-09-01T10:02"))
     }
 
     /// Only the inputs that pass through the intake are watched, so `wait_for_orders` could miss the others' silence.

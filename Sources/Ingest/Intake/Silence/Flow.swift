@@ -47,7 +47,7 @@ package final class Flow {
     private var isQuiet = false
     /// The rhythm's `overdueSlot`, once it has been needed. It is the largest number if there is none.
     private var overdueSlot: Int64?
-    /// The orders that were rejected since the latest live one.
+    /// The orders that were rejected since the latest live sale.
     private(set) var rejectedOrders = 0
     private(set) var gap: ClosedRange<Int64>?
     /// What an operator has declared real: the silence after a slot, and the orders that had been rejected by then.
@@ -70,6 +70,15 @@ package final class Flow {
         guard rhythm.add(time) || hasRecovered else { return false }
         (overdueSlot, isUnsaved) = (nil, true)
         return true
+    }
+
+    /// Adds deliveries that end a silence, but do not show that sales can be read. An unreadable flow ignores them, so
+    /// that its gap begins no later than its rejections.
+    func keepingRejections(_ addDeliveries: () -> Void) {
+        let count = rejectedOrders
+        if count >= Flow.rejectedOrdersLimit { return }
+        addDeliveries()
+        rejectedOrders = count
     }
 
     private func endProblem(at time: Int64) {

@@ -155,13 +155,15 @@ package final class SourceWatch {
     package func note(_ outcome: RecordMapper.Outcome, of mapper: RecordMapper, from source: Source?, arrivedAt: Int64?)
     {
         if let status = mapper.guessedStatus { statuses.note(status, in: mapper.mapping) }
-        guard case .rejected = outcome else {
-            if let source, source.orders.rejectedOrders > 0, case .events = outcome, mapper.hasReadNoSale { return }
+        func noteContents() {
             for case (let kind, let isBackfill, let time?) in mapper.contents {
                 note(kind, at: time, from: isBackfill ? nil : source, arrivedAt: arrivedAt)
             }
-            return
         }
+        if let orders = source?.orders, orders.rejectedOrders > 0, case .events = outcome, mapper.hasReadNoSale {
+            return orders.keepingRejections(noteContents)
+        }
+        guard case .rejected = outcome else { return noteContents() }
         guard let source else { return }
         // A record that cannot even be parsed was meant to be an order if the source sends orders and no clicks.
         let sendsOnlyOrders = source.orders.rhythm.latest != nil && source.clicks.rhythm.latest == nil
