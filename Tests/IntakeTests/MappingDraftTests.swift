@@ -65,6 +65,13 @@ import Testing
         #expect(result.buyers == ["c1": [1, 850]] && result.rejected == 1, "\(draft.draft.text)")
     }
 
+    @Test(arguments: [("USD", 2100, 1), ("EUR", 3150, 0)] as [(String, Int64, UInt64)])
+    func anOrderNeedsItsCurrencyIfTheShopHasSeveral(second: String, spend: Int64, rejected: UInt64) throws {
+        let draft = try draft(row(1, #""currency":"EUR""#), row(2, #""currency":"\#(second)""#))
+        let result = try draft.replay(then: row(3, #""currency_name":"\#(second)""#))
+        #expect(result.buyers["7"]?[1] == spend && result.rejected == rejected, "\(draft.draft.text)")
+    }
+
     @Test func theLineOfAWarningSettlesIt() throws {
         let draft = try draft(event("order_paid", order: 1), event("frobnicated", order: 2))
         let line = try #require(draft.draft.inputs[0].reading?.doubts.first?.line)

@@ -80,8 +80,8 @@ struct MappingRules {
                 let values = conditions(column.values.filter { $0.meaning == meaning })
                 return conditions(carriers).flatMap { kind in values.map { kind + $0 } }
             }
-            if meaning == .refund { lines += rejectionWithoutAmount(conditions(kinds) + byStatus) }
-            lines += rule(meaning, conditions(kinds) + byStatus)
+            let matches = conditions(kinds) + byStatus
+            lines += rejection(ofIncomplete: meaning, matches) + rule(meaning, matches)
         }
         // A message without an amount can cancel its order, but cannot make it count.
         lines += rule(.skip, conditions(deferring.filter { kind in !priced.contains { $0.key == kind.key } }))
@@ -128,20 +128,31 @@ struct MappingRules {
         ]
     }
 
-    /// A refund without an amount refunds its whole order. If the sample has none, a producer has more likely renamed
-    /// the field.
-    private func rejectionWithoutAmount(_ refunds: [Condition]) -> [String] {
-        let amounts = (guess.refundAmount.map { [$0] } ?? guess.fields.amounts).map(\.field)
-        let rows = guess.rows(meaning: .refund)
-        guard guess.format == nil, !guess.fields.orders.isEmpty, !rows.isEmpty, !refunds.isEmpty,
-            rows.allSatisfy({ amounts.value(in: $0) != nil }),
+    /// Returns the fields whose absence would silently change what such a record is worth, and what would then happen.
+    private func essentialFields(of meaning: Meaning) -> (fields: [SampleField], name: String, otherwise: String)? {
+        let found = guess.fields
+        if meaning == .order && found.currencies.vary(in: guess.rows(meaning: .order)) {
+            return (found.currencies, "an order's currency", "an order that lacks its currency is in the base currency")
+        }
+        guard meaning == .refund && !found.orders.isEmpty else { return nil }
+        let amounts = (guess.refundAmount.map { [$0] } ?? found.amounts).map(\.field)
+        return (amounts, "a refund's amount", "a refund that lacks its amount refunds the whole order")
+    }
+
+    /// Rejects the records that lack an essential field, if every sampled one has it. Its producer has then most likely
+    /// renamed it.
+    private func rejection(ofIncomplete meaning: Meaning, _ conditions: [Condition]) -> [String] {
+        let rows = guess.rows(meaning: meaning)
+        guard guess.format == nil, !rows.isEmpty, !conditions.isEmpty,
+            let (fields, name, otherwise) = essentialFields(of: meaning),
+            rows.allSatisfy({ fields.value(in: $0) != nil }),
             // A refund that is known by its negative amount cannot lack it.
-            !amounts.contains(where: { amount in guess.kinds.contains { $0.path == amount.path } })
+            !fields.contains(where: { field in guess.kinds.contains { $0.path == field.path } })
         else { return [] }
-        let missing = amounts.map { "\(YAMLText.key($0.path)): null" }
-        let expected = "a refund's amount at \(amounts[0].path): correct the input's events, and replay it"
-        return ["- type: reject   # without this entry, a refund that lacks its amount refunds the whole order"]
-            + when(refunds.map { $0 + missing }) + ["  expected: \(YAMLText.quoted(expected))"]
+        let missing = fields.map { "\(YAMLText.key($0.path)): null" }
+        let expected = "\(name) at \(fields[0].path): correct the input's mapping, and replay it"
+        return ["- type: reject   # without this entry, \(otherwise)"] + when(conditions.map { $0 + missing })
+            + ["  expected: \(YAMLText.quoted(expected))"]
     }
 
     private func when(_ conditions: [Condition]) -> [String] {
