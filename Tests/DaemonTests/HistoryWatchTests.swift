@@ -22,9 +22,16 @@ import Testing
     @Test mutating func ordersThatArriveDuringARefitOutdateIt() {
         _ = hasChanged(at: 0, late: 0)
         _ = hasChanged(at: 10, late: 500)
-        watch.noteRefit()
+        watch.noteFit(lateOrders: 500)
         let isChanged = hasChanged(at: 30, late: 1_000, fit: 2)
         #expect(isChanged)
+    }
+
+    @Test(arguments: [(2_000, false), (2_500, true)] as [(UInt64, Bool)])
+    mutating func onlyTheOrdersAfterItsBeginningOutdateAFirstFit(late: UInt64, isOutdated: Bool) {
+        watch.noteFit(lateOrders: 2_000)
+        let isChanged = hasChanged(at: 30, late: late)
+        #expect(isChanged == isOutdated)
     }
 
     @Test mutating func theImportThatAFitWasMadeForDoesNotOutdateIt() {

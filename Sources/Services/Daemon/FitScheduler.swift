@@ -32,8 +32,16 @@ final class FitScheduler {
     private var history = HistoryWatch()
     private var hasGotHistory = false
 
-    /// The last attempt that has ended, and when it may be repeated, in monotonic ms.
-    private final class Outcomes: Sendable { let last = Mutex<(cause: Cause, retryAt: Int64)?>(nil) }
+    /// What the attempts leave for the main thread.
+    private final class Outcomes: Sendable {
+        /// The last attempt that has ended, and when it may be repeated, in monotonic ms.
+        let last = Mutex<(cause: Cause, retryAt: Int64)?>(nil)
+        /// The number of late orders that the shards had applied when the last attempt began to read them.
+        let lateOrders = Mutex<UInt64?>(nil)
+    }
+
+    /// The workers' statuses show the orders that they have applied within this time, in ms.
+    private static let statusDelay: Int64 = 500
 
     init(_ service: Service, _ jobs: NightlyJobs, isPeriodic: Bool) {
         (self.service, self.jobs, self.isPeriodic) = (service, jobs, isPeriodic)
@@ -46,10 +54,10 @@ final class FitScheduler {
         guard configuration.rules.needsFit || configuration.settings.cockpit.allowsEditing, service.isReady,
             !thread.isRunning, let fits = service.fits.current?.fits
         else { return }
-        let workers = service.workers.map(\.status)
-        let shards = workers.flatMap(\.shards)
+        if let count = outcomes.lateOrders.withLock({ $0.take() }) { history.noteFit(lateOrders: count) }
+        let shards = service.workers.flatMap(\.status.shards)
         let sample = HistoryWatch.Sample(
-            lateOrders: StatusLine.sum(workers).1.lateOrders, customers: shards.map(\.customers).reduce(0, +),
+            lateOrders: service.lateOrders, customers: shards.map(\.customers).reduce(0, +),
             share: Double(shards.count) / Double(service.environment.partitions), time: TrustedClock.monotonic())
         if history.hasChanged(sample, newest: fits.records.first.flatMap { fits.isOutdated($0) ? nil : $0 }) {
             // The last attempt may have found too little data.
@@ -86,12 +94,13 @@ final class FitScheduler {
     }
 
     private func fit(for cause: Cause, _ fits: PublishedFits) {
-        if case .outdatedFit = cause { history.noteRefit() }
         thread.start("fit-scheduler") { [service, jobs, thread, outcomes] in
             // Each check waits for a while by itself, unless a pull is still fetching or the brokers are away.
             while thread.shouldRun, (try? BacklogCheck.problem(service.configuration) == nil) != true {
                 service.clock.sleep(1_000)
             }
+            service.clock.sleep(Self.statusDelay)
+            outcomes.lateOrders.withLock { $0 = service.lateOrders }
             let settings = service.configuration.settings
             guard thread.shouldRun, let hasSucceeded = jobs.runNow(.fit, settings) else { return }
             // A shard reads the topic in order, so it finds any fit of the job before this marker.
@@ -117,6 +126,10 @@ final class FitScheduler {
         let marker = PublishedFits(group: client.group).marker(hasAttemptedFirst: true)
         try client.write([marker], to: configuration.outputs.versions)
     }
+}
+
+extension Service {
+    fileprivate var lateOrders: UInt64 { StatusLine.sum(workers.map(\.status)).1.lateOrders }
 }
 
 extension FeedThread {

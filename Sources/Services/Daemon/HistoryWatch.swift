@@ -21,8 +21,8 @@ struct HistoryWatch {
     private var newestFitTime: Int64?
     /// The number of late orders that the newest fit has learned from, or that have been reported as a change.
     private var known: UInt64 = 0
-    private var latest: UInt64 = 0
-    private var lateOrdersAtRefit: UInt64?
+    /// The number of late orders when this daemon began a fit that has not been seen yet.
+    private var lateOrdersAtFit: UInt64?
     /// True while the newest fit knows far more customers than the shards, as `rfmd import --fit` publishes it first.
     private var isFitAhead = false
     /// The number of late orders when they last came quickly, and that time.
@@ -34,20 +34,20 @@ struct HistoryWatch {
     /// Returns true each time that the shards have applied as many late orders as half of their customers.
     /// `newest` is the newest fit, unless that is outdated already.
     mutating func hasChanged(_ sample: Sample, newest: FitRecord?) -> Bool {
-        latest = sample.lateOrders
+        let latest = sample.lateOrders
         if latest - burst.lateOrders >= Self.minLateOrders { burst = (latest, sample.time) }
         isQuiet = sample.time - Self.quietMilliseconds >= burst.time
         if newest?.publishedAt != newestFitTime {
-            (newestFitTime, known) = (newest?.publishedAt, lateOrdersAtRefit ?? latest)
+            (newestFitTime, known) = (newest?.publishedAt, lateOrdersAtFit ?? latest)
             isFitAhead = Double(2 * sample.customers) < Double(newest?.fit.customers ?? 0) * sample.share
-            lateOrdersAtRefit = nil
+            lateOrdersAtFit = nil
         }
         if latest - known < max(Self.minLateOrders, UInt64(sample.customers / 2)) { return false }
         if isFitAhead && !isQuiet { return false }
-        (known, lateOrdersAtRefit) = (latest, nil)
+        (known, lateOrdersAtFit) = (latest, nil)
         return !exchange(&isFitAhead, with: false)
     }
 
-    /// The refit that begins now may miss the late orders that follow.
-    mutating func noteRefit() { lateOrdersAtRefit = latest }
+    /// This daemon has begun a fit after that many late orders, so the fit may have missed those that followed.
+    mutating func noteFit(lateOrders: UInt64) { lateOrdersAtFit = lateOrders }
 }
