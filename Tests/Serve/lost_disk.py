@@ -23,11 +23,15 @@ EARLY, AGAIN, ERASED, REFUSING, LATE = (f"{name}@example.org" for name in ("ann"
 THANKS = {"name": "thanks", "trigger": {"ladder": "tier", "to": "second"}, "holdout": "0%", "to": "crm"}
 
 
+def newest_backup(shop: Shop) -> pathlib.Path:
+    return max(shop.folder.glob("backups/*.rfmbackup"))
+
+
 def lose_everything(shop: Shop) -> pathlib.Path:
     """Returns the newest backup, which lies elsewhere. The shop's folder is a new, empty one afterwards."""
     shop.kill()
     del shop.services["serve"]
-    backup = max(shop.folder.glob("backups/*.rfmbackup")).rename(shop.other_folder / "shop.rfmbackup")
+    backup = newest_backup(shop).rename(shop.other_folder / "shop.rfmbackup")
     shutil.rmtree(shop.data)
     shop.config.unlink()
     shop.folder = shop.folder / "new"
@@ -91,6 +95,8 @@ def lose_the_disk_and_recover(shop: Shop, woo: PulledShop) -> None:
     buy_twice(woo, EARLY)
     woo.pass_time_until("the first message", lambda: thanked(shop), STEP)
     shop.rfmd("backup")
+    # Depending on the time of day, a nightly backup follows. That one would already hold the later orders.
+    backup = shutil.copy(newest_backup(shop), shop.other_folder / "early.rfmbackup")
 
     buy_twice(woo, AGAIN, ERASED)
     woo.pass_time_until("the later messages", lambda: len(thanked(shop)) == 3, STEP)
@@ -100,7 +106,7 @@ def lose_the_disk_and_recover(shop: Shop, woo: PulledShop) -> None:
     secrets = {
         "rfmd-crm.url": shop.crm.url, "rfmd-crm.secrets": pathlib.Path(shop.key["file"]).read_text(),
         f"rfmd-{TOPIC}.key": woo.key, f"rfmd-{TOPIC}.secret": woo.keys[woo.key]}
-    backup = lose_everything(shop)
+    lose_everything(shop)
     shop.crm.received.clear()
 
     expect_words(restore(shop, f"{backup} --yes"), "HOLD all messages", *secrets)
@@ -241,7 +247,7 @@ def test_resume_drops_an_action_that_never_left(shop: Shop) -> None:
     shop.config.unlink()
     shop.data.rename(shop.folder / "rfmd-data")
     shop.data = shop.folder / "rfmd-data"
-    expect_words(restore(shop, f"{max(shop.folder.glob('backups/*'))} --yes --from latest"), "HOLD all messages")
+    expect_words(restore(shop, f"{newest_backup(shop)} --yes --from latest"), "HOLD all messages")
     expect_words(shop.rfmd("resume --yes", status=1), "start it")
     shop.crm = Destination()
     shop.secret("rfmd-crm.url", shop.crm.url)
