@@ -5,6 +5,7 @@ import Analysis
 import Codec
 import Config
 import Feed
+import Hosting
 import Intake
 import Model
 import Refits
@@ -54,10 +55,10 @@ final class FitScheduler {
         guard configuration.rules.needsFit || configuration.settings.cockpit.allowsEditing, service.isReady,
             !thread.isRunning, let fits = service.fits.current?.fits
         else { return }
-        if let count = outcomes.lateOrders.withLock({ $0.take() }) { history.noteFit(lateOrders: count) }
         let shards = service.workers.flatMap(\.status.shards)
         let sample = HistoryWatch.Sample(
-            lateOrders: service.lateOrders, customers: shards.map(\.customers).reduce(0, +),
+            lateOrders: service.lateOrders, lateOrdersAtFit: outcomes.lateOrders.withLock { $0.take() },
+            customers: shards.map(\.customers).reduce(0, +),
             share: Double(shards.count) / Double(service.environment.partitions), time: TrustedClock.monotonic())
         if history.hasChanged(sample, newest: fits.records.first.flatMap { fits.isOutdated($0) ? nil : $0 }) {
             // The last attempt may have found too little data.
@@ -100,11 +101,13 @@ final class FitScheduler {
                 service.clock.sleep(1_000)
             }
             service.clock.sleep(Self.statusDelay)
-            outcomes.lateOrders.withLock { $0 = service.lateOrders }
-            let settings = service.configuration.settings
+            let (lateOrders, settings) = (service.lateOrders, service.configuration.settings)
             guard thread.shouldRun, let hasSucceeded = jobs.runNow(.fit, settings) else { return }
             // A shard reads the topic in order, so it finds any fit of the job before this marker.
             if cause == .firstStart { thread.publish(fits.marker(hasAttemptedFirst: true), service) }
+            // The next poll must see the new fit together with its count of late orders.
+            thread.readFits(service)
+            outcomes.lateOrders.withLock { $0 = lateOrders }
             let retryAt = hasSucceeded ? .max : TrustedClock.monotonic() + NightlyJobs.retryMilliseconds
             outcomes.last.withLock { $0 = (cause, retryAt) }
         }
@@ -137,5 +140,12 @@ extension FeedThread {
     fileprivate func publish(_ marker: VersionsRecord.Encoded, _ service: Service) {
         let (client, topic) = (service.environment.client, service.environment.outputs.versions)
         while shouldRun, (try? client.write([marker], to: topic)) == nil { service.clock.sleep(1_000) }
+    }
+
+    /// Returns once the daemon knows every fit that has been published so far, or stops.
+    fileprivate func readFits(_ service: Service) {
+        let watcher = FitWatcher.started(service.fits, service.environment.client, service.environment.outputs)
+        while shouldRun && !watcher.hasCaughtUp { service.clock.sleep(100) }
+        watcher.requestStop()
     }
 }

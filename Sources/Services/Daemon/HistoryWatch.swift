@@ -9,6 +9,9 @@ struct HistoryWatch {
     struct Sample {
         /// The number of late orders since the process has started.
         var lateOrders: UInt64
+        /// That number at the beginning of this daemon's attempt at a fit, if one has just ended. The fit may have
+        /// missed the orders that followed.
+        var lateOrdersAtFit: UInt64?
         var customers: Int
         /// The share of the group's shards that this daemon serves.
         var share: Double
@@ -21,8 +24,6 @@ struct HistoryWatch {
     private var newestFitTime: Int64?
     /// The number of late orders that the newest fit has learned from, or that have been reported as a change.
     private var known: UInt64 = 0
-    /// The number of late orders when this daemon began a fit that has not been seen yet.
-    private var lateOrdersAtFit: UInt64?
     /// True while the newest fit knows far more customers than the shards, as `rfmd import --fit` publishes it first.
     private var isFitAhead = false
     /// The number of late orders when they last came quickly, and that time.
@@ -38,16 +39,12 @@ struct HistoryWatch {
         if latest - burst.lateOrders >= Self.minLateOrders { burst = (latest, sample.time) }
         isQuiet = sample.time - Self.quietMilliseconds >= burst.time
         if newest?.publishedAt != newestFitTime {
-            (newestFitTime, known) = (newest?.publishedAt, lateOrdersAtFit ?? latest)
+            (newestFitTime, known) = (newest?.publishedAt, sample.lateOrdersAtFit ?? latest)
             isFitAhead = Double(2 * sample.customers) < Double(newest?.fit.customers ?? 0) * sample.share
-            lateOrdersAtFit = nil
         }
         if latest - known < max(Self.minLateOrders, UInt64(sample.customers / 2)) { return false }
         if isFitAhead && !isQuiet { return false }
-        (known, lateOrdersAtFit) = (latest, nil)
+        known = latest
         return !exchange(&isFitAhead, with: false)
     }
-
-    /// This daemon has begun a fit after that many late orders, so the fit may have missed those that followed.
-    mutating func noteFit(lateOrders: UInt64) { lateOrdersAtFit = lateOrders }
 }
