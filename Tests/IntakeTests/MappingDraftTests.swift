@@ -72,6 +72,26 @@ import Testing
         #expect(result.buyers["7"]?[1] == spend && result.rejected == rejected, "\(draft.draft.text)")
     }
 
+    @Test(arguments: [
+        [#""cancelled_at":null"#, #""cancelled_at":null"#, #""cancelled_at":"2025-04-02T10:00:00Z""#],
+        [#""status":"paid""#, #""status":"pending""#, #""status":"paid""#],
+    ])
+    func aSecondCurrencyNeedsNoPaidStatus(states: [String]) throws {
+        let draft = try draft(
+            row(1, #""currency":"EUR",\#(states[0])"#), row(2, #""currency":"USD",\#(states[1])"#),
+            row(3, #""currency":"EUR",\#(states[2])"#))
+        let result = try draft.replay(then: row(4, #""currency_name":"USD",\#(states[0])"#))
+        #expect(result.rejected == 1, "\(draft.draft.text)")
+    }
+
+    @Test func anUpdateWithoutACurrencyInTheSampleIsNotRejected() throws {
+        let created = #""event_type":"order_created","status":"paid""#
+        let draft = try draft(
+            row(1, #"\#(created),"currency":"EUR""#), row(2, #"\#(created),"currency":"USD""#),
+            row(1, #""event_type":"order_updated","fulfillment_status":"packed""#))
+        #expect(try draft.replay().rejected == 0, "\(draft.draft.text)")
+    }
+
     @Test func theLineOfAWarningSettlesIt() throws {
         let draft = try draft(event("order_paid", order: 1), event("frobnicated", order: 2))
         let line = try #require(draft.draft.inputs[0].reading?.doubts.first?.line)

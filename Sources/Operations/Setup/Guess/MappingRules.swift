@@ -128,10 +128,13 @@ struct MappingRules {
         ]
     }
 
+    /// The rows that the entries for orders match. They include free orders, and kinds that no status decides.
+    private var orderRows: [Int] { guess.rows(meaning: .order) + guess.countingRows }
+
     /// Returns the fields whose absence would silently change what such a record is worth, and what would then happen.
     private func essentialFields(of meaning: Meaning) -> (fields: [SampleField], name: String, otherwise: String)? {
         let found = guess.fields
-        if meaning == .order && found.currencies.vary(in: guess.rows(meaning: .order)) {
+        if meaning == .order && found.currencies.vary(in: orderRows + guess.rows(meaning: .unpaid)) {
             return (found.currencies, "an order's currency", "an order that lacks its currency is in the base currency")
         }
         guard meaning == .refund && !found.orders.isEmpty else { return nil }
@@ -142,7 +145,7 @@ struct MappingRules {
     /// Rejects the records that lack an essential field, if every sampled one has it. Its producer has then most likely
     /// renamed it.
     private func rejection(ofIncomplete meaning: Meaning, _ conditions: [Condition]) -> [String] {
-        let rows = guess.rows(meaning: meaning)
+        let rows = meaning == .order ? orderRows : guess.rows(meaning: meaning)
         guard guess.format == nil, !rows.isEmpty, !conditions.isEmpty,
             let (fields, name, otherwise) = essentialFields(of: meaning),
             rows.allSatisfy({ fields.value(in: $0) != nil }),

@@ -1,0 +1,84 @@
+# rfmd's configuration. 'rfmd validate' checks it, and docs/reference/configuration.md describes every key.
+# 'rfmd init --schema' prints a JSON Schema of this file for editors.
+
+kafka:
+  bootstrap: "127.0.0.1:48535"
+  # properties: { security.protocol: ssl }   # TLS and passwords: docs/operate/secure.md
+
+# Any service can learn every customer's tier from the topic of profiles (docs/events/subscribe.md).
+outputs:
+  profiles: true
+
+inputs:
+  - topic: "shop.twokinds"
+    # docs/orders/mapping.md explains this mapping.
+    format: mapped
+    fields:
+      customer_id: [/customer_id, { of: order }]
+      order_id: /order_id
+      amount: /total
+      currency: /currency
+      occurred_at: /created_at
+    events:
+      - type: skip
+        when: { /event_type: [order_created], /status: [cart, draft] }
+      - type: order   # the order no longer counts
+        when:
+          - { /event_type: [order_created], /status: [cancelled, canceled, cancel, refunded, returned, voided, void, failed, rejected, expired, deleted, removed, trash, trashed, "payment*failed"] }
+          - { /event_type: [order_updated], /fulfillment_status: [cancelled, canceled, returned] }
+        fields: { status: { value: gone } }
+      - type: order
+        when:
+          - { /event_type: [order_updated] }
+          - { /event_type: [order_created], /status: [paid, processing, "*shipped", sent, dispatched, "in*transit", "*fulfilled", delivered, completed, complete, done, invoiced, "refund*requested", "partially*"] }
+      - type: order   # an order that does not count yet
+        when: { /event_type: [order_created], /status: [pending, "pending*payment", authorized, "awaiting*payment", unpaid, "on*hold"] }
+        fields: { status: { value: pending } }
+      - type: reject   # any other record becomes a dead letter
+        expected: "a known value at /event_type and /status: add its value to the input's events, and replay it"
+
+# Keeps a guest's history when they register, and moves reassigned orders (docs/people/identity.md).
+# List placeholder addresses before the first start, as in identity: { ignore: ["noemail@*"] }.
+identity: {}
+
+# Anonymous ids are not customers until they log in or buy (docs/people/identity.md).
+visitors: { keep: 30d }
+
+# Honours erase requests. Snapshots are then the only full copy, so back them up (docs/people/erasure.md).
+erasure: { within: 30d }
+
+# Nobody gets a win-back because a source has stopped delivering their orders (docs/orders/sources.md).
+contact:
+  wait_for_orders: true
+
+# The time zone determines when a calendar day starts.
+time: { zone: "UTC" }
+
+# The base currency cannot change after the first start.
+money:
+  currency: "EUR"
+  rates: { USD: 0.5 }   # the value of one unit in EUR
+
+# These tiers and warnings are fitted to your customers. 'rfmd presets' lists others.
+preset: adaptive
+
+# The daemon serves its metrics here, and 'rfmd status' needs them.
+http: { listen: "127.0.0.1:9469" }
+
+# The instances share one health, and never go back to older rules by accident (docs/operate/group.md).
+# A service in this list must always run somewhere, so add 'cockpit' once you run one.
+services: [daemon]
+
+# Any number of senders may run, and one takes over from another (docs/operate/failover.md).
+deliver:
+  failover: true
+  folder: "/work/main/twokinds/rfmd-deliver"
+
+# Copies of the snapshots let any instance take over any shard (docs/operate/failover.md).
+snapshots:
+  in_kafka: true
+  # These paths suit an ordinary user. For the service, run 'rfmd init /etc/rfmd/rfmd.yaml' instead.
+  folder: "/work/main/twokinds/rfmd-snapshots"
+cockpit:
+  folder: "/work/main/twokinds/rfmd-cockpit"
+  socket: "/work/main/twokinds/rfmd-cockpit.socket"
