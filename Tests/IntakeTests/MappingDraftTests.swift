@@ -92,6 +92,14 @@ import Testing
         #expect(try draft.replay().rejected == 0, "\(draft.draft.text)")
     }
 
+    @Test func aFreeOrderWithoutACurrencyInTheSampleIsNotRejected() throws {
+        let draft = try draft(
+            row(1, #""currency":"EUR","cancelled_at":null"#), row(2, #""currency":"USD","cancelled_at":null"#),
+            row(3, #""currency":null,"cancelled_at":null"#, total: "0"),
+            row(4, #""currency":"EUR","cancelled_at":"2025-04-02T10:00:00Z""#))
+        #expect(try draft.replay().rejected == 0, "\(draft.draft.text)")
+    }
+
     @Test func theLineOfAWarningSettlesIt() throws {
         let draft = try draft(event("order_paid", order: 1), event("frobnicated", order: 2))
         let line = try #require(draft.draft.inputs[0].reading?.doubts.first?.line)

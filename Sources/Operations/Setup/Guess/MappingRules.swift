@@ -67,11 +67,10 @@ struct MappingRules {
         if guess.kinds.isEmpty { return [] }
         var lines = guess.format?.envelope == .debezium ? rule(.skip, Self.deletions) : []
         lines += rule(.skip, unfulfilledRefunds)
-        let deferring = guess.kinds.filter { $0.meaning == .status }
-        let priced = deferring.filter { guess.hasAmount($0.rows) || guess.fields.amounts.isEmpty }
+        let (deferring, priced) = (deferringKinds, pricedKinds)
         for (meaning, columns, includesKinds) in steps {
             var kinds = includesKinds ? guess.kinds.filter { $0.meaning == meaning } : []
-            if meaning == .order && includesKinds { kinds += priced.filter { !guess.hasDecidingStatus($0) } }
+            if meaning == .order && includesKinds { kinds += undecidedKinds }
             // A tracker's or an event's own format skips what is not listed.
             if meaning == .skip && guess.format != nil && !guess.isTable { continue }
             let scope = meaning == .order || meaning == .unpaid ? priced : deferring
@@ -87,6 +86,17 @@ struct MappingRules {
         lines += rule(.skip, conditions(deferring.filter { kind in !priced.contains { $0.key == kind.key } }))
         return lines + rejection
     }
+
+    /// The kinds whose meaning depends on a status.
+    private var deferringKinds: [RecordKind] { guess.kinds.filter { $0.meaning == .status } }
+
+    /// Those of them that can make an order count.
+    private var pricedKinds: [RecordKind] {
+        deferringKinds.filter { guess.hasAmount($0.rows) || guess.fields.amounts.isEmpty }
+    }
+
+    /// Those of the priced kinds that have no deciding status. All their records are orders.
+    private var undecidedKinds: [RecordKind] { pricedKinds.filter { !guess.hasDecidingStatus($0) } }
 
     private static let deletions = [["record/op: [d, t, m]"], ["record/payload/op: [d, t, m]"], ["/__deleted: true"]]
 
@@ -129,7 +139,7 @@ struct MappingRules {
     }
 
     /// The rows that the entries for orders match. They include free orders, and kinds that no status decides.
-    private var orderRows: [Int] { guess.rows(meaning: .order) + guess.countingRows }
+    private var orderRows: [Int] { guess.rows(meaning: .order) + undecidedKinds.flatMap(\.rows) }
 
     /// Returns the fields whose absence would silently change what such a record is worth, and what would then happen.
     private func essentialFields(of meaning: Meaning) -> (fields: [SampleField], name: String, otherwise: String)? {
