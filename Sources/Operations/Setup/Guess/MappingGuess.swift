@@ -58,11 +58,20 @@ struct MappingGuess {
         Set(listedKinds.filter { $0.meaning == meaning }.flatMap(\.rows)).sorted()
     }
 
-    /// The rows that count as orders, unless a later record cancels them.
-    var countingRows: [Int] {
-        let undecided = kinds.filter { $0.meaning == .status && !hasDecidingStatus($0) }.flatMap(\.rows)
-        return Set(rows(meaning: .order) + undecided).filter { hasAmount([$0]) }.sorted()
-    }
+    /// The kinds whose meaning depends on a status.
+    var deferringKinds: [RecordKind] { kinds.filter { $0.meaning == .status } }
+
+    /// Those of them that can make an order count.
+    var pricedKinds: [RecordKind] { deferringKinds.filter { hasAmount($0.rows) || fields.amounts.isEmpty } }
+
+    /// Those of the priced kinds that have no deciding status. All their records are orders.
+    var undecidedKinds: [RecordKind] { pricedKinds.filter { !hasDecidingStatus($0) } }
+
+    /// The rows that the mapping reads as orders, including free ones.
+    var orderRows: [Int] { Set(rows(meaning: .order) + undecidedKinds.flatMap(\.rows)).sorted() }
+
+    /// The rows of orders with an amount, which count unless a later record cancels them.
+    var countingRows: [Int] { orderRows.filter { hasAmount([$0]) } }
 
     /// Zero does not count, because a schema may give it to every message that has no amount.
     func hasAmount(_ rows: [Int]) -> Bool {
@@ -71,7 +80,7 @@ struct MappingGuess {
         }
     }
 
-    func hasDecidingStatus(_ kind: RecordKind) -> Bool {
+    private func hasDecidingStatus(_ kind: RecordKind) -> Bool {
         statuses.contains { $0.decides && $0.field.occurs(in: kind.rows) }
     }
 

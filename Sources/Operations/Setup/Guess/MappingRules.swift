@@ -67,10 +67,10 @@ struct MappingRules {
         if guess.kinds.isEmpty { return [] }
         var lines = guess.format?.envelope == .debezium ? rule(.skip, Self.deletions) : []
         lines += rule(.skip, unfulfilledRefunds)
-        let (deferring, priced) = (deferringKinds, pricedKinds)
+        let (deferring, priced) = (guess.deferringKinds, guess.pricedKinds)
         for (meaning, columns, includesKinds) in steps {
             var kinds = includesKinds ? guess.kinds.filter { $0.meaning == meaning } : []
-            if meaning == .order && includesKinds { kinds += undecidedKinds }
+            if meaning == .order && includesKinds { kinds += guess.undecidedKinds }
             // A tracker's or an event's own format skips what is not listed.
             if meaning == .skip && guess.format != nil && !guess.isTable { continue }
             let scope = meaning == .order || meaning == .unpaid ? priced : deferring
@@ -86,17 +86,6 @@ struct MappingRules {
         lines += rule(.skip, conditions(deferring.filter { kind in !priced.contains { $0.key == kind.key } }))
         return lines + rejection
     }
-
-    /// The kinds whose meaning depends on a status.
-    private var deferringKinds: [RecordKind] { guess.kinds.filter { $0.meaning == .status } }
-
-    /// Those of them that can make an order count.
-    private var pricedKinds: [RecordKind] {
-        deferringKinds.filter { guess.hasAmount($0.rows) || guess.fields.amounts.isEmpty }
-    }
-
-    /// Those of the priced kinds that have no deciding status. All their records are orders.
-    private var undecidedKinds: [RecordKind] { pricedKinds.filter { !guess.hasDecidingStatus($0) } }
 
     private static let deletions = [["record/op: [d, t, m]"], ["record/payload/op: [d, t, m]"], ["/__deleted: true"]]
 
@@ -138,13 +127,10 @@ struct MappingRules {
         ]
     }
 
-    /// The rows that the entries for orders match. They include free orders, and kinds that no status decides.
-    private var orderRows: [Int] { guess.rows(meaning: .order) + undecidedKinds.flatMap(\.rows) }
-
     /// Returns the fields whose absence would silently change what such a record is worth, and what would then happen.
     private func essentialFields(of meaning: Meaning) -> (fields: [SampleField], name: String, otherwise: String)? {
         let found = guess.fields
-        if meaning == .order && found.currencies.vary(in: orderRows + guess.rows(meaning: .unpaid)) {
+        if meaning == .order && found.currencies.vary(in: guess.orderRows + guess.rows(meaning: .unpaid)) {
             return (found.currencies, "an order's currency", "an order that lacks its currency is in the base currency")
         }
         guard meaning == .refund && !found.orders.isEmpty else { return nil }
@@ -155,7 +141,7 @@ struct MappingRules {
     /// Rejects the records that lack an essential field, if every sampled one has it. Its producer has then most likely
     /// renamed it.
     private func rejection(ofIncomplete meaning: Meaning, _ conditions: [Condition]) -> [String] {
-        let rows = meaning == .order ? orderRows : guess.rows(meaning: meaning)
+        let rows = meaning == .order ? guess.orderRows : guess.rows(meaning: meaning)
         guard guess.format == nil, !rows.isEmpty, !conditions.isEmpty,
             let (fields, name, otherwise) = essentialFields(of: meaning),
             rows.allSatisfy({ fields.value(in: $0) != nil }),
