@@ -100,6 +100,22 @@ import Testing
         #expect(try draft.replay().rejected == 0, "\(draft.draft.text)")
     }
 
+    @Test(arguments: [
+        (#""cancelled_at":null"#, [#""cancelled_at":"2025-04-02T10:00:00Z""#]),
+        (
+            #""event_type":"order_updated","status":"paid""#,
+            ["paid", "pending"].map { #""event_type":"order_status_changed","status":"\#($0)""# }
+        ),
+    ])
+    func aMessageThatIsNoOrderNeedsNoCurrency(order: String, messages: [String]) throws {
+        let orders = [row(1, #""currency":"EUR",\#(order)"#), row(2, #""currency":"USD",\#(order)"#)]
+        let bare = messages.map { #"{"id":1,"user_id":7,"created_at":"2025-04-01T10:00:00Z",\#($0)}"# }
+        let draft = try InitialDraft(TopicSample(lines: (orders + bare).joined(separator: "\n")))
+        #expect(try draft.replay().rejected == 0, "\(draft.draft.text)")
+        let result = try draft.replay(then: row(3, #""currency_name":"USD",\#(order)"#))
+        #expect(result.rejected == 1, "\(draft.draft.text)")
+    }
+
     @Test func theLineOfAWarningSettlesIt() throws {
         let draft = try draft(event("order_paid", order: 1), event("frobnicated", order: 2))
         let line = try #require(draft.draft.inputs[0].reading?.doubts.first?.line)

@@ -61,14 +61,19 @@ struct MappingGuess {
     /// The kinds whose meaning depends on a status.
     var deferringKinds: [RecordKind] { kinds.filter { $0.meaning == .status } }
 
-    /// Those of them that can make an order count.
-    var pricedKinds: [RecordKind] { deferringKinds.filter { hasAmount($0.rows) || fields.amounts.isEmpty } }
+    /// Those of them that can make an order count, and the others.
+    var pricedKinds: [RecordKind] { deferringKinds.filter(canCount) }
+    var unpricedKinds: [RecordKind] { deferringKinds.filter { !canCount($0) } }
 
-    /// Those of the priced kinds that have no deciding status. All their records are orders.
+    private func canCount(_ kind: RecordKind) -> Bool { hasAmount(kind.rows) || fields.amounts.isEmpty }
+
+    /// Those of the priced kinds that have no deciding status.
     var undecidedKinds: [RecordKind] { pricedKinds.filter { !hasDecidingStatus($0) } }
 
-    /// The rows that the mapping reads as orders, including free ones.
-    var orderRows: [Int] { Set(rows(meaning: .order) + undecidedKinds.flatMap(\.rows)).sorted() }
+    /// The rows that are orders, including free ones, unless another status overrules that.
+    var orderRows: [Int] {
+        Set(rows(meaning: .order) + undecidedKinds.flatMap(\.rows)).subtracting(unpricedKinds.flatMap(\.rows)).sorted()
+    }
 
     /// The rows of orders with an amount, which count unless a later record cancels them.
     var countingRows: [Int] { orderRows.filter { hasAmount([$0]) } }

@@ -83,7 +83,7 @@ struct MappingRules {
             lines += rejection(ofIncomplete: meaning, matches) + rule(meaning, matches)
         }
         // A message without an amount can cancel its order, but cannot make it count.
-        lines += rule(.skip, conditions(deferring.filter { kind in !priced.contains { $0.key == kind.key } }))
+        lines += rule(.skip, conditions(guess.unpricedKinds))
         return lines + rejection
     }
 
@@ -127,6 +127,15 @@ struct MappingRules {
         ]
     }
 
+    /// Returns the sampled rows that reach the entries for a meaning. For example, a cancelled order has left before them.
+    private func rows(reaching meaning: Meaning) -> [Int] {
+        let earlier = steps.prefix { $0.meaning != meaning }.flatMap { step in
+            step.columns.flatMap(\.values).filter { $0.meaning == step.meaning }
+        }
+        let taken = Set(earlier.flatMap(\.rows))
+        return (meaning == .order ? guess.orderRows : guess.rows(meaning: meaning)).filter { !taken.contains($0) }
+    }
+
     /// Returns the fields whose absence would silently change what such a record is worth, and what would then happen.
     private func essentialFields(of meaning: Meaning) -> (fields: [SampleField], name: String, otherwise: String)? {
         let found = guess.fields
@@ -141,7 +150,7 @@ struct MappingRules {
     /// Rejects the records that lack an essential field, if every sampled one has it. Its producer has then most likely
     /// renamed it.
     private func rejection(ofIncomplete meaning: Meaning, _ conditions: [Condition]) -> [String] {
-        let rows = meaning == .order ? guess.orderRows : guess.rows(meaning: meaning)
+        let rows = rows(reaching: meaning)
         guard guess.format == nil, !rows.isEmpty, !conditions.isEmpty,
             let (fields, name, otherwise) = essentialFields(of: meaning),
             rows.allSatisfy({ fields.value(in: $0) != nil }),
