@@ -107,7 +107,7 @@ import Testing
             ["paid", "pending"].map { #""event_type":"order_status_changed","status":"\#($0)""# }
         ),
     ])
-    func aMessageThatIsNoOrderNeedsNoCurrency(order: String, messages: [String]) throws {
+    func aMessageThatIsNoOrderLeavesTheCurrencysGuardInPlace(order: String, messages: [String]) throws {
         let orders = [row(1, #""currency":"EUR",\#(order)"#), row(2, #""currency":"USD",\#(order)"#)]
         let bare = messages.map { #"{"id":1,"user_id":7,"created_at":"2025-04-01T10:00:00Z",\#($0)}"# }
         let draft = try InitialDraft(TopicSample(lines: (orders + bare).joined(separator: "\n")))

@@ -157,9 +157,8 @@ struct MappingGuess {
             let isState = (kind.stage == .changed || kind.path == nil) && (!words.isEmpty || !others.isEmpty)
             if answers.meanings[kind.key].map({ $0 == .status }) ?? (adds || isState) { kinds[index].meaning = .status }
         }
-        let deferring = kinds.filter { $0.meaning == .status }
         statuses = (deciding + others).compactMap { field in
-            let rows = deferring.filter { field.speaks(for: $0.rows) }.flatMap(\.rows).sorted()
+            let rows = deferringKinds.filter { field.speaks(for: $0.rows) }.flatMap(\.rows).sorted()
             let column = StatusColumn(
                 field, rows: rows, decides: deciding.contains { $0 === field }, isTable: format != nil)
             let matters = column.decides || field.statusScore > 0 || column.values.contains(where: column.overrules)
