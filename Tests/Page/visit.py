@@ -14,6 +14,18 @@ LEGIBLE = pathlib.Path(__file__).with_name("legible.js").read_text()
 ONE_DIALOG = """new MutationObserver(() => document.querySelectorAll('dialog').length > 1 && console.error('two dialogs'))
   .observe(document, { childList: true, subtree: true })"""
 
+# A slow refresh dims the view, which axe would count as a lack of contrast. The page can begin one by itself while axe runs,
+# for example when an edit has reached every shard, so the dimming is off for that time.
+FIND_VIOLATIONS = """async () => {
+  const undimmed = new CSSStyleSheet();
+  undimmed.replaceSync('main.busy { opacity: 1; }');
+  document.adoptedStyleSheets.push(undimmed);
+  const { violations } = await axe.run(
+    { exclude: ['tbody tr:nth-child(n + 8)'] }, { resultTypes: ['violations'], preload: false });
+  document.adoptedStyleSheets.pop();
+  return violations.map(v => `${v.id}: ${v.nodes.slice(0, 3).map(n => n.html).join(' ')}`);
+}"""
+
 # Counts the page's requests whose responses have not arrived in full.
 COUNT_REQUESTS = """() => {
   if ('openRequests' in window) return;
@@ -181,10 +193,6 @@ class Visit:
     def usable(self) -> None:
         """For everybody: what axe finds. The rows of a list are alike, so it looks at the first."""
         self.page.evaluate(AXE)
-        # A slow refresh dims the view, which would count as a lack of contrast.
         self.page.wait_for_selector("main.busy", state="detached")
-        found = self.page.evaluate(
-            "axe.run({ exclude: ['tbody tr:nth-child(n + 8)'] }, { resultTypes: ['violations'], preload: false }).then("
-            "x => x.violations.map(v => `${v.id}: ${v.nodes.slice(0, 3).map(n => n.html).join(' ')}`))"
-        )
+        found = self.page.evaluate(FIND_VIOLATIONS)
         expect(not found, f"axe finds {found}")
