@@ -210,7 +210,9 @@ extension BrokerTests {
             try daemon.pressControlC()
             let summary = "code=stopped records=2933 accepted=2933 duplicates=0 skipped=0 rejected=0"
             #expect(daemon.output.contains(summary), "\(daemon.output)")
-            let fencing = /WARN .*(code=worker_restarting worker=intake|old epoch)/
+            // The import fences the intake. If the intake commits just while Kafka's coordinator prepares the fence,
+            // the broker answers with an unknown error. That looks like a broker's fault, so rfmd must warn about it.
+            let fencing = /WARN .*(code=worker_restarting worker=intake(?!.*EndTxn.*Unknown broker error)|old epoch)/
             #expect(!daemon.output.contains(fencing), "an import is no fault: \(daemon.output)")
         }
     }
