@@ -206,6 +206,37 @@ private func merged(_ old: [Event], into surviving: [Event]) throws -> Engine {
         }
     }
 
+    /// The dispute is lost, won at 15 and lost again at 20. The total includes that loss, which is then repeated.
+    @Test(arguments: 0...4) func aLateWinLeavesTheNextLossInItsTotal(position: Int) throws {
+        var events = [refund(10, 30), refund(20, 30), refund(25, 30), refund(15, 0)]
+        events.insert(update(21, returned: 30), at: position)
+        #expect(try Merging.engine(events).totals() == [1, 70])
+
+        let win = try #require(events.firstIndex { $0.occurredAt == refund(15, 0).occurredAt })
+        events.remove(at: win)
+        let engine = try merged(events, into: [update(1)])
+        refund(15, 0).apply(to: engine)
+        #expect(engine.totals() == [1, 70], "after a merge")
+    }
+
+    /// The loss at 20 comes last, after its repeat. An exact total of 30 includes it, and a lower bound of 0 lacks it.
+    @Test(arguments: [[10, 25, 15], [15, 25], [25, 15]] as [[Int64]], [false, true])
+    func theFirstLossAfterAWinMayArriveLast(seconds: [Int64], isExact: Bool) throws {
+        let total = isExact ? update(21, returned: 30) : update(21, atLeast: 0)
+        let events = [total] + seconds.map { refund($0, $0 == 15 ? 0 : 30) }
+        #expect(try Merging.engine(events + [refund(20, 30)]).totals() == [1, 70])
+        #expect(try merged(events, into: [refund(20, 30)]).totals() == [1, 70])
+    }
+
+    @Test func aRefundThatIsRepeatedVeryOftenKeepsEightRepeats() throws {
+        let engine = try Merging.engine([update(1)] + (10...50).map { refund($0, 30) })
+        #expect(engine.store.entries(of: engine.table.row(0)).count { $0.flags == .otherTime } == 8)
+        refund(49, 0).apply(to: engine)
+        #expect(engine.totals() == [1, 70])
+        refund(50, 0).apply(to: engine)
+        #expect(engine.totals() == [1, 100])
+    }
+
     @Test func aMergeKeepsTheTimeOfARepeat() throws {
         let engine = try merged([update(1), refund(20, 100)], into: [refund(25, 100)])
         refund(22, 0).apply(to: engine)

@@ -480,7 +480,7 @@ import Worker
         var report = SaleReport(role: .payments, shop: "a/b", id: "de-ch_1", occurredAt: 5)
         (report.ownID, report.numbers, report.references, report.returned) = ("ch_1", ["1", "小满"], ["pi_1"], 3)
         (report.liveTime, report.isAnonymous, report.hasFailed, report.hasRepeatBuyer) = (4, true, true, true)
-        report.changes = [.init(key: 1, time: 6), .init(key: 2, time: 6, refund: 9, repeatedAt: 8)]
+        report.changes = [.init(key: 1, time: 6), .init(key: 2, time: 6, refund: 9, otherTimes: [5, 8])]
         let ledger = SaleLedger()
         let sale = ledger.add(report) { _ in false }.sale
         let restarted = SaleLedger()

@@ -20,11 +20,34 @@ def cancels(update) -> bool:
     return update.gone and bool(update.amount or update.returned)
 
 
-def revises(refund, time: int, amount) -> bool:
+def revises(refund, time: int, amount, is_first_loss: bool) -> bool:
     """Returns whether a refund replaces the earlier one with its id, which had this time and amount."""
-    if amount is None or amount != 0 and refund.amount != 0:
+    if amount is None:
         return False
+    if amount != 0 and refund.amount != 0:
+        return is_first_loss
     return refund.time > time or refund.time == time and amount != 0
+
+
+class Dispute:
+    """The times of the records with one refund's id. Until it is reversed, an earlier record is only a duplicate."""
+
+    def __init__(self) -> None:
+        self.reversed_at: int | None = None
+        self.losses: list[int] = []
+
+    def add(self, event) -> bool:
+        """Returns whether the record has become the first one with an amount since a reversal."""
+        if event.amount == 0:
+            self.reversed_at = max(event.time, self.reversed_at or event.time)
+            self.losses = [time for time in self.losses if time > event.time]
+            return False
+        is_first = all(event.time < time for time in self.losses)
+        if self.reversed_at is None:
+            self.losses += [] if is_first and self.losses else [event.time]
+            return False
+        self.losses += [event.time] if event.time > self.reversed_at else []
+        return is_first and event.time > self.reversed_at
 
 
 class Order:
@@ -77,14 +100,14 @@ class Order:
         else:
             self.refunds += self.own(event)
 
-    def revise_refund(self, event, repeated_at):
+    def revise_refund(self, event, repeated_at, is_first_loss):
         """Replaces the refund with this event's id, if `revises` says so. Returns whether it did. If the refund was
-        repeated after this reversal, that repeat has deducted it again."""
+        repeated after this reversal, the first such repeat, at `repeated_at`, has deducted it again."""
         position = self.positions.get(event.event_id)
         if position is None:
             return False
         time, units = self.taken[position]
-        if not revises(event, time, units):
+        if not revises(event, time, units, is_first_loss):
             return False
         if units and repeated_at > event.time:
             self.taken[position] = (repeated_at, units)
@@ -257,7 +280,7 @@ class Customer:
     left: list = field(default_factory=list)       # those that are forgotten and count
     waiting: list = field(default_factory=list)    # refunds whose order is not known, and when each was read
     ids: set = field(default_factory=set)          # (kind, order, event) ids that were given
-    refunded_at: dict = field(default_factory=dict)  # the latest record of each refund that is no reversal
+    disputes: dict = field(default_factory=dict)   # a `Dispute` for each refund
     clicks: list = field(default_factory=list)     # the instant from which each click's age runs
     click_ids: dict = field(default_factory=dict)  # when a click with this id was last accepted
     rungs: dict = field(default_factory=dict)

@@ -13,7 +13,7 @@ from math import inf
 
 from business_days import DAY, days_of, to_datetime
 from configuration import configure
-from customer import Customer, Episode, Facts, Order, revises
+from customer import Customer, Dispute, Episode, Facts, Order, revises
 from distance import distance, money
 from events import Event, Rejected, Skipped, decode, instant
 from holds import drop_settled_order, remember_pending_order
@@ -255,12 +255,13 @@ class Oracle:
     def _refund(self, customer, event):
         order = customer.orders.get(event.order_id)
         key, is_known = (event.order_id, event.event_id), self._again(customer, event)
-        repeated_at = customer.refunded_at[key] if is_known else -inf
-        customer.refunded_at[key] = repeated_at if event.amount == 0 else max(repeated_at, event.time)
+        dispute = customer.disputes[key] = customer.disputes[key] if is_known else Dispute()
+        is_first_loss = dispute.add(event)
+        repeated_at = min(dispute.losses, default=-inf) if event.amount == 0 else -inf
         if is_known:
             if order is not None:
-                return order.revise_refund(event, repeated_at)
-            revised = [(r, read) for r, read in customer.waiting if revises(event, r.time, r.amount)
+                return order.revise_refund(event, repeated_at, is_first_loss)
+            revised = [(r, read) for r, read in customer.waiting if revises(event, r.time, r.amount, is_first_loss)
                        and (r.order_id, r.event_id) == (event.order_id, event.event_id)]
             if not revised:
                 return False

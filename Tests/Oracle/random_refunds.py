@@ -24,12 +24,14 @@ class RefundWorkload:
                           "currency": usual if self.random.random() < 0.93 else "EUR", **self._news()}
                 self.lines.append(json.dumps(record).encode() + b"\n")
         for customer in range(300):
-            self._dispute(f"d{customer}")
+            self._dispute(f"d{customer}", count=4)
+        for customer in range(1000):
+            self._dispute(f"e{customer}", count=7)
 
-    def _dispute(self, customer: str) -> None:
+    def _dispute(self, customer: str, count: int) -> None:
         """Sends one refund often enough that its repeats and its reversals overtake each other."""
         records = [{"type": "refund", "event_id": "a", "amount": self.random.choice(["0", "20", "20"]),
-                    "occurred_at": stamp(PLACED + 1000 * self.random.randrange(5))} for _ in range(4)]
+                    "occurred_at": stamp(PLACED + 1000 * self.random.randrange(5))} for _ in range(count)]
         for number in range(2):
             records.insert(self.random.randint(0, len(records)), {"event_id": f"e{number}", **self._news()})
         for news in records:

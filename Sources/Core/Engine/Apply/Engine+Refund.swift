@@ -70,15 +70,15 @@ extension Engine {
         let pending = entries.firstIndex {
             $0.kind == .pendingRefund && $0.key == key && $0.pendingID == refund.payload
         }
-        let repeated = entries.firstIndex { $0.isRepeat(of: refund) }
-        let stored = refund.revision(
-            pending: pending.map { entries[$0] }, repeatedAt: repeated.map { entries[$0].time })
+        let others = entries.indices.filter { entries[$0].isOtherTime(of: refund) }
+        let stored = refund.revision(pending: pending.map { entries[$0] }, otherTimes: others.map { entries[$0].time })
         let new = RefundRevision(time: input.occurredAt, isZero: (input.paid?.pointee.units ?? input.amount) == 0)
+        func appendOtherTimes(of revision: RefundRevision) {
+            for time in revision.otherTimes { append(refund.otherTime(time, zone: zone), row) }
+        }
         if let stored, new.replaces(stored) {
-            changeRefunds(of: key, row) {
-                // Removing an entry moves the last one, so the higher index goes first.
-                for position in [index, pending, repeated].compactMap(\.self).sorted(by: >) { remove(position, row) }
-            }
+            changeRefunds(of: key, row) { removeEntries(at: [index, pending].compactMap(\.self) + others, row) }
+            if rules.edition >= .sixth { appendOtherTimes(of: new.outlasting(stored)) }
             return nil
         }
         guard rules.edition >= .sixth else {
@@ -88,16 +88,17 @@ extension Engine {
             return .duplicate
         }
         guard let kept = stored?.outlasting(new), kept != stored else { return .duplicate }
-        if let time = kept.repeatedAt {
-            let entry = refund.repeated(at: time, zone: zone)
-            if let repeated { entries[repeated] = entry } else { append(entry, row) }
-            return .duplicate
-        }
-        changeRefunds(of: key, row) {
-            entries[index].setTime(kept.time, zone: zone)
-            if let repeated { remove(repeated, row) }
-        }
+        let hasMoved = kept.time != refund.time
+        if hasMoved { changeRefunds(of: key, row) { entries[index].setTime(kept.time, zone: zone) } }
+        removeEntries(at: others, row)
+        appendOtherTimes(of: kept)
+        guard hasMoved else { return .duplicate }
         return pending == nil ? .accepted : .unmatchedRefund
+    }
+
+    private func removeEntries(at positions: [Int], _ row: UnsafeMutablePointer<CustomerRow>) {
+        // Removing an entry moves the last one, so the higher index goes first.
+        for position in positions.sorted(by: >) { remove(position, row) }
     }
 
     /// Before the sixth edition, a refund has only one time. Returns true if it may take that of its repeat, so that a

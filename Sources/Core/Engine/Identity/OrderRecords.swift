@@ -10,16 +10,16 @@ struct OrderRecords {
         var applied: Entry
         /// The `pendingRefund` entry while the order is unknown, with its rate if it has one.
         var pending: (entry: Entry, rate: ExchangeRate?)?
-        var repeatedAt: Int64?
+        var otherTimes: [Int64] = []
 
-        var revision: RefundRevision? { applied.revision(pending: pending?.entry, repeatedAt: repeatedAt) }
+        var revision: RefundRevision? { applied.revision(pending: pending?.entry, otherTimes: otherTimes) }
 
         /// Takes the times that follow from another record of this refund, which has lost against it.
         mutating func outlast(_ other: Refund) {
             guard let lost = other.revision, let kept = revision?.outlasting(lost) else { return }
             // The caller sets the local days of all merged entries, so any zone will do.
             applied.setTime(kept.time, zone: ZoneTable.utc.calendar)
-            repeatedAt = kept.repeatedAt
+            otherTimes = kept.otherTimes
         }
     }
 
@@ -66,9 +66,9 @@ struct OrderRecords {
             case .appliedEvent, .pendingRefund, .click, .warning, .downgrade: break
             }
         }
-        for entry in entries where entry.flags == .repeatTime {
-            if let index = refunds.firstIndex(where: { entry.isRepeat(of: $0.applied) }) {
-                refunds[index].repeatedAt = entry.time
+        for entry in entries where entry.flags == .otherTime {
+            if let index = refunds.firstIndex(where: { entry.isOtherTime(of: $0.applied) }) {
+                refunds[index].otherTimes.append(entry.time)
             }
         }
         guard order == nil else { return }
@@ -87,7 +87,7 @@ struct OrderRecords {
     /// The number of entries that count towards a customer's limit.
     var entryCount: Int {
         let updates = Set([latest, returned?.until].compactMap(\.self)).count + (liveTime == nil ? 0 : 1)
-        let ofRefunds = refunds.count + refunds.count { $0.pending != nil } + refunds.count { $0.repeatedAt != nil }
+        let ofRefunds = refunds.count + refunds.count { $0.pending != nil } + refunds.flatMap(\.otherTimes).count
         return (order == nil ? 0 : 1) + updates + lines.count + ofRefunds
     }
 
@@ -260,7 +260,7 @@ struct OrderRecords {
         let amount = PendingAmount(value: entry.value, rates: Limits.paidRates) ?? PendingAmount(0, .base)
         applied.deducted = entry.flags.contains(.voided) ? nil : amount.units(at: paid?.rate, own: rate, places: places)
         applied.flags.remove(.inactive)
-        return Refund(applied: applied, repeatedAt: refund.repeatedAt)
+        return Refund(applied: applied, otherTimes: refund.otherTimes)
     }
 
     private var refundTotal: RefundTotal { refunds.reduce(into: RefundTotal(returned)) { $0.add($1.applied) } }
@@ -315,8 +315,8 @@ struct OrderRecords {
                 entries.append(entry)
             }
             entries.append(refund.applied)
-            if let time = refund.repeatedAt {
-                entries.append(refund.applied.repeated(at: time, zone: engine.rules.constants.zone))
+            for time in refund.otherTimes {
+                entries.append(refund.applied.otherTime(time, zone: engine.rules.constants.zone))
             }
         }
         return entries + records.lines

@@ -44,7 +44,7 @@ extension Entry {
     /// The tag of the order that this entry belongs to.
     var orderTag: UInt64 { Entry.tag(ofOrder: kind == .appliedEvent ? UInt64(bitPattern: value) : key) }
 
-    var isRefund: Bool { kind == .appliedEvent && flags.isDisjoint(with: [.line, .repeatTime]) }
+    var isRefund: Bool { kind == .appliedEvent && flags.isDisjoint(with: [.line, .otherTime]) }
 
     /// The bits of the event key that are not overwritten by an amount.
     var eventTag: UInt64 { key >> Entry.eventBits }
@@ -70,21 +70,21 @@ extension Entry {
 
     /// For an applied refund, returns what a record with the same event id competes with. It is nil if no such record
     /// can change the refund.
-    func revision(pending: Entry?, repeatedAt: Int64?) -> RefundRevision? {
-        refundedUnits(pending: pending).map { RefundRevision(time: time, repeatedAt: repeatedAt, isZero: $0 == 0) }
+    func revision(pending: Entry?, otherTimes: [Int64]) -> RefundRevision? {
+        refundedUnits(pending: pending).map { RefundRevision(time: time, otherTimes: otherTimes, isZero: $0 == 0) }
     }
 
-    /// For an applied refund, returns the entry that holds the time of its repeat.
-    func repeated(at time: Int64, zone: ZoneCalendar) -> Entry {
+    /// For an applied refund, returns the entry that holds the time of a repeat or a reversal (see `RefundRevision`).
+    func otherTime(_ time: Int64, zone: ZoneCalendar) -> Entry {
         var entry = self
         entry.payload = 0
-        entry.flags = .repeatTime
+        entry.flags = .otherTime
         entry.setTime(time, zone: zone)
         return entry
     }
 
-    func isRepeat(of refund: Entry) -> Bool {
-        kind == .appliedEvent && flags == .repeatTime && eventTag == refund.eventTag && orderTag == refund.orderTag
+    func isOtherTime(of refund: Entry) -> Bool {
+        kind == .appliedEvent && flags == .otherTime && eventTag == refund.eventTag && orderTag == refund.orderTag
     }
 
     /// For a `pendingRefund` entry, a hash that distinguishes it from the order's other pending refunds. Refunds with

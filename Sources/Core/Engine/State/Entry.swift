@@ -55,8 +55,8 @@ struct Entry: BitwiseCopyable {
         static let inactive = Flags(rawValue: 4 << firstOrderFlag)
         /// Set on a refund that the order's total may lack even if the total is later (see `RefundTotal`).
         static let doubtful = Flags(rawValue: 8 << firstOrderFlag)
-        /// The only flag of an `appliedEvent` entry that holds the time of a refund's latest repeat.
-        static let repeatTime = Flags(rawValue: 16 << firstOrderFlag)
+        /// The only flag of an `appliedEvent` entry that holds the time of a refund's repeat or reversal.
+        static let otherTime = Flags(rawValue: 16 << firstOrderFlag)
         /// Set on the newest update of an order.
         static let latest = Flags(rawValue: 1 << firstOrderFlag)
         /// Set on the newest order update that carries a `returned` amount.
@@ -127,7 +127,7 @@ struct Entry: BitwiseCopyable {
             switch kind {
             case .order: Entry.orderFlags
             case .pendingRefund: .voided
-            case .appliedEvent where flags.contains(.repeatTime): .repeatTime
+            case .appliedEvent where flags.contains(.otherTime): .otherTime
             case .appliedEvent: flags.contains(.line) ? [.line, .hasAmount] : [.hasAmount, .inactive, .doubtful]
             case .orderState: [.latest, .hasReturned, .lowerBound, .liveTime, Entry.updateMarks]
             case .click, .paid: []

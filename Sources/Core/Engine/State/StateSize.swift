@@ -94,8 +94,8 @@ extension Engine {
         var hasOrder = false
         /// True if the event itself is stored.
         var hasEvent = false
-        /// True if the event is a later repeat of a stored refund, whose time the edition keeps.
-        var isLaterRepeat = false
+        /// True if the event repeats a stored refund, or is a reversal before it, and the edition keeps its time.
+        var addsOtherTime = false
         /// The number of pending refunds for the order.
         var pendingRefunds = 0
         /// True if the order is probably one that was rolled up.
@@ -121,7 +121,7 @@ extension Engine {
                 if isLikelyRolledUp || orderStates > 0 || (input.addsToOrder && hasEvent) { return 0 }
                 if !hasOrder && !isInsideWindows { return -pendingRefunds }
                 return (hasOrder ? 0 : 1 - pendingRefunds + (input.isForeign ? 1 : 0)) + (input.addsToOrder ? 1 : 0)
-            case .refund where hasEvent: return isLaterRepeat ? 1 : 0
+            case .refund where hasEvent: return addsOtherTime ? 1 : 0
             case .refund: return hasOrder ? 1 : isInsideWindows ? 2 : 0
             case .click: return input.clickDeduplication == 0 || hasEvent ? 0 : 1
             case .pendingOrder, .profile: return 0
@@ -161,7 +161,8 @@ extension Engine {
             case .appliedEvent where input.kind == .refund:
                 guard entry.isRefund(event, of: order) else { break }
                 existing.hasEvent = true
-                existing.isLaterRepeat = rules.edition >= .sixth && input.occurredAt > entry.time && input.amount != 0
+                let isOtherTime = input.amount == 0 ? input.occurredAt < entry.time : input.occurredAt != entry.time
+                existing.addsOtherTime = rules.edition >= .sixth && isOtherTime
             case .appliedEvent: if input.kind == .purchase && entry.isLine(event) { existing.hasEvent = true }
             case .orderState where entry.key == order:
                 existing.orderStates += 1

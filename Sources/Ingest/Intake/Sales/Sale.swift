@@ -152,8 +152,8 @@ extension Sale {
         let words = [report.role.rawValue, report.status.rawValue, report.overlap.rawValue]
         let numbers = [report.occurredAt, report.updatedAt, report.amount, report.earlierAmount, report.returned]
         let changes = report.changes.map { change in
-            "\(change.key)"
-                + [change.time, change.refund, change.repeatedAt].compactMap(\.self).map { " \($0)" }.joined()
+            let numbers: [Int64] = [change.time, change.refund].compactMap(\.self) + change.otherTimes
+            return "\(change.key)" + numbers.map { " \($0)" }.joined()
         }
         return [
             words + flags.filter { report[keyPath: $0.path] }.map(\.word), [report.shop], [report.id],
@@ -191,9 +191,8 @@ extension Sale {
         for flag in flags where words.contains(flag.word) { report[keyPath: flag.path] = true }
         for change in fields[8].map({ $0.split(separator: " ") }) {
             guard change.count >= 2, let key = UInt64(change[0]), let time = number(change[1]) else { return nil }
-            let (refund, repeatedAt) = (change.dropFirst(2).first, change.dropFirst(3).first)
-            report.changes.append(
-                .init(key: key, time: time, refund: refund.flatMap(number), repeatedAt: repeatedAt.flatMap(number)))
+            let (refund, times) = (change.dropFirst(2).first.flatMap(number), change.dropFirst(3).compactMap(number))
+            report.changes.append(.init(key: key, time: time, refund: refund, otherTimes: times))
         }
         return report
     }

@@ -15,10 +15,10 @@ package struct SaleReport: Equatable, Sendable {
         var time: Int64
         /// Nil for a refund of everything, and 0 for a line.
         var refund: Int64?
-        /// It is stored after the amount, so a refund of everything has none.
-        var repeatedAt: Int64?
+        /// They are stored after the amount, so a refund of everything has none.
+        var otherTimes: [Int64] = []
 
-        var revision: RefundRevision { RefundRevision(time: time, repeatedAt: repeatedAt, isZero: refund == 0) }
+        var revision: RefundRevision { RefundRevision(time: time, otherTimes: otherTimes, isZero: refund == 0) }
     }
 
     package var role: SaleRole
@@ -130,12 +130,13 @@ package struct SaleReport: Equatable, Sendable {
     private mutating func add(_ change: Change, of record: SaleReport) {
         if let index = changes.firstIndex(where: { $0.key == change.key }) {
             // A dispute that is won after all repeats its refund with an amount of 0, and may be lost again.
-            if change.revision.replaces(changes[index].revision) {
-                changes[index] = change
-            } else if changes[index].refund != nil {
-                let kept = changes[index].revision.outlasting(change.revision)
-                (changes[index].time, changes[index].repeatedAt) = (kept.time, kept.repeatedAt)
+            let isReplaced = change.revision.replaces(changes[index].revision)
+            var winner = isReplaced ? change : changes[index]
+            if winner.refund != nil {
+                let kept = winner.revision.outlasting((isReplaced ? changes[index] : change).revision)
+                (winner.time, winner.otherTimes) = (kept.time, kept.otherTimes)
             }
+            changes[index] = winner
         } else if changes.count < Self.maxChanges {
             changes.append(change)
             if record.status == .counts && status == .counts {
