@@ -197,6 +197,7 @@ extension BrokerTests {
             try awaitReconstructedPast(reader)
             try reader.run("rfmd query")
             #expect(try events(on: cluster) == [], "the import must emit no events")
+            let logUntilImport = daemon.output
 
             try reader.run("rfmd reload")
             let consumer = try reader.start("kafka-console-consumer.sh")
@@ -214,6 +215,8 @@ extension BrokerTests {
             // the broker answers with an unknown error. That looks like a broker's fault, so rfmd must warn about it.
             let fencing = /WARN .*(code=worker_restarting worker=intake(?!.*EndTxn.*Unknown broker error)|old epoch)/
             #expect(!daemon.output.contains(fencing), "an import is no fault: \(daemon.output)")
+            let laterLog = daemon.output.dropFirst(logUntilImport.count)
+            #expect(!laterLog.contains(/WARN .*code=worker_restarting worker=intake/), "\(laterLog)")
         }
     }
 }
