@@ -65,6 +65,17 @@ import Testing
         #expect(result.buyers == ["c1": [1, 850]] && result.rejected == 1, "\(draft.draft.text)")
     }
 
+    @Test func aDeclinedRefundNeedsNoAmount() throws {
+        func refund(_ number: Int, _ more: String) -> String {
+            #"{"event_type":"refund","event_id":"r\#(number)","order_id":1,"customer_id":"c1",\#(more),"time":"2025-04-02T10:00:00Z"}"#
+        }
+        let draft = try draft(
+            event("order_paid", order: 1), refund(1, #""status":"succeeded","amount":2.00"#),
+            refund(2, #""status":"declined""#))
+        let result = try draft.replay(then: refund(3, #""status":"succeeded","value":2.00"#))
+        #expect(result.buyers == ["c1": [1, 850]] && result.rejected == 1, "\(draft.draft.text)")
+    }
+
     @Test(arguments: [("USD", 2100, 1), ("EUR", 3150, 0)] as [(String, Int64, UInt64)])
     func anOrderNeedsItsCurrencyIfTheShopHasSeveral(second: String, spend: Int64, rejected: UInt64) throws {
         let draft = try draft(row(1, #""currency":"EUR""#), row(2, #""currency":"\#(second)""#))

@@ -66,7 +66,7 @@ struct MappingRules {
     var lines: [String] {
         if guess.kinds.isEmpty { return [] }
         var lines = guess.format?.envelope == .debezium ? rule(.skip, Self.deletions) : []
-        lines += rule(.skip, unfulfilledRefunds)
+        lines += rule(.skip, unfulfilledRefunds.conditions)
         let (deferring, priced) = (guess.deferringKinds, guess.pricedKinds)
         for (meaning, columns, includesKinds) in steps {
             var kinds = includesKinds ? guess.kinds.filter { $0.meaning == meaning } : []
@@ -99,17 +99,17 @@ struct MappingRules {
     }
 
     /// A row of the type `refund` may have a status of its own, and returns no money while it is requested or declined.
-    private var unfulfilledRefunds: [Condition] {
+    private var unfulfilledRefunds: (conditions: [Condition], rows: [Int]) {
         let kinds = guess.kinds.filter { $0.meaning == .refund && StatusWords.meaning($0.label) == .refund }
         let rows = kinds.flatMap(\.rows)
         guard
             let field = guess.table.fields.best(by: {
                 $0.occurs(in: rows) && $0.path != kinds[0].path ? $0.statusScore : 0
             })
-        else { return [] }
+        else { return ([], []) }
         let values = RecordKind.all(of: field, in: rows) { OrderStage(status: $0) ?? OrderStage(kind: "refund \($0)") }
             .filter { [.placed, .unpaid, .failed, .cancelled, .other].contains($0.stage) }
-        return conditions(kinds).flatMap { kind in conditions(values).map { kind + $0 } }
+        return (conditions(kinds).flatMap { kind in conditions(values).map { kind + $0 } }, values.flatMap(\.rows))
     }
 
     private var rejection: [String] {
@@ -132,7 +132,7 @@ struct MappingRules {
         let earlier = steps.prefix { $0.meaning != meaning }.flatMap { step in
             step.columns.flatMap(\.values).filter { $0.meaning == step.meaning }
         }
-        let taken = Set(earlier.flatMap(\.rows))
+        let taken = Set(earlier.flatMap(\.rows) + unfulfilledRefunds.rows)
         return (meaning == .order ? guess.orderRows : guess.rows(meaning: meaning)).filter { !taken.contains($0) }
     }
 
