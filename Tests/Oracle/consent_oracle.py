@@ -173,7 +173,7 @@ class ConsentOracle(IdentityOracle):
         self._add_to_ledger(event.customer_id, stated, event, event.customer_id)
 
     def _share(self, event: Event, stated: dict[str, Statement], address: str) -> None:
-        self.ledger.add(address, stated)
+        self.ledger.add(address, stated, is_own=self.people.survivor(address) == event.customer_id)
         news = {name: each for name, each in stated.items() if not each.value}
         case = "shared address"
         if address == address_of(event.named_id):
@@ -238,7 +238,7 @@ class ConsentOracle(IdentityOracle):
         a later grant came from an id that had refused before."""
         said: dict[str, list[Statement]] = defaultdict(list)
         for name in names:
-            for consent, statement in self.ledger.history(name).items():
+            for consent, statement in self.ledger.own_history(name).items():
                 said[consent].append(statement)
         return {consent: latest_explicit(statements) for consent, statements in said.items()}
 

@@ -106,3 +106,39 @@ def test_the_cap_outlives_a_kill_and_spans_destinations(shop: Shop) -> None:
     metric = f'rfmd_deliver_inbox_skipped_total{{destination="mailer",reason="cap"}} {INBOXES}'
     expect_words(request(shop.ports["sender"], "/metrics")[1], metric)
     expect_words(shop.rfmd("deliver status"), "mailer: skipped because accounts share an inbox", f"{INBOXES} for the")
+
+
+def test_no_account_agrees_for_the_customer_whose_id_is_its_address(shop: Shop) -> None:
+    def tell(kind: str, customer: str, hours_ago: int, **attributes: object) -> None:
+        at = datetime.datetime.now(datetime.UTC) - datetime.timedelta(hours=hours_ago)
+        event = {"type": kind, "event_id": f"{customer}-{hours_ago}", "customer_id": customer, "amount": "10"}
+        expect(shop.post(event | {"occurred_at": at.isoformat(), "attributes": attributes}), 200)
+
+    def consents() -> dict[str, bool | None]:
+        rows = map(json.loads, ask(shop, "/v1/customers.ndjson").splitlines())
+        return {row["customer_id"]: row.get("consents", {}).get("marketing") for row in rows}
+
+    shop.start(attributes={"email": "contact", "marketing": "consent"}, erasure={"within": "30d"})
+    for customer, address in ("ann", "family@example.org"), ("bea@example.org", "bea@example.org"):
+        tell("purchase", customer, 9, email=address)
+        tell("profile", customer, 8, email=address, marketing=False)
+        tell("profile", customer, 7, email=address, marketing=True)
+    wanted = {"ann": True, "bea@example.org": True}
+    shop.wait_for("the opt-ins", lambda: consents() == wanted)
+    shop.kill()
+    shop.start()
+    tell("purchase", "family@example.org", 1)
+    wanted["family@example.org"] = False
+    shop.wait_for("the new customer", lambda: len(consents()) == 3)
+    expect(consents(), wanted)
+    shop.stop()
+    shop.rfmd("recount --accept-loss")
+    shop.start()
+    shop.wait_for("the recount", lambda: consents() == wanted)
+    shop.rfmd("erase family@example.org --yes")
+    shop.wait_for("the erasure", lambda: len(consents()) == 2)
+    shop.kill()
+    shop.start()
+    tell("purchase", "family@example.org", 0, marketing=True)
+    shop.wait_for("the return", lambda: len(consents()) == 3)
+    expect(consents(), wanted)

@@ -67,7 +67,7 @@ package struct VersionsTopic {
             ActionPause.beforeRecount(group: client.group, topics, shards: shards, client.reader(), loading: ledger))
         let aliases = AliasTable(list)
         var records = list.compactMap { alias in
-            ledger?[aliases.survivor(of: alias.id)].flatMap { history in
+            aliases.survivor(of: alias.id).withUnsafeBytes { ledger?.recall($0) }.flatMap { history in
                 alias.id.withUnsafeBytes { ledger?.add(history, for: $0, writer: ContactLedger.intakeWriter) }
             }
         }

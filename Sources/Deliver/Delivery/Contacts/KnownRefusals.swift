@@ -83,7 +83,7 @@ package final class KnownRefusals: Sendable {
     }
 
     func refused(by customer: [UInt8], _ destination: Destination) -> [String] {
-        let statements = ledger.withLock { $0[customer] }?.refusals.statements ?? []
+        let statements = ledger.withLock { customer.withUnsafeBytes($0.recall) }?.refusals.statements ?? []
         return statements.map(\.consent).filter { destination.watchedConsents.contains($0) }
     }
 }

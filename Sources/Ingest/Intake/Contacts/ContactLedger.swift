@@ -4,18 +4,30 @@
 // Each shard and the intake write under keys of their own, so compaction never lets one overwrite another. A reader
 // adds up all records of a digest. Only the shards forget entries into finished one-off campaigns, because only they
 // know which campaigns are still configured.
+//
+// Any account that uses an address can lift its refusal, but cannot agree for a customer whose id is that address. Such
+// grants therefore have a key of their own, and are no part of what a customer recalls.
 import Codec
 import Model
 
 package final class ContactLedger: ContactMemory {
     /// The name under which the intake writes. A shard writes under its number.
     package static let intakeWriter = "intake"
+    /// The name under which the intake writes the grants of an address's users.
+    private static let usersWriter = "users"
+
+    private struct Table {
+        let salt: String
+        /// True for a table that holds only the grants of the addresses' users.
+        let isOfUsers: Bool
+        var histories: [Digest: [UInt8]] = [:]
+    }
 
     private let group: String
     /// The salt to use if the topic has none.
     private let newSalt: String
     /// The encoded histories for each salt. There are several salts only if their first writers began at the same time.
-    private var tables: [(salt: String, histories: [Digest: [UInt8]])] = []
+    private var tables: [Table] = []
     /// The shards that have written the history of all their customers.
     private var completeShards: Set<Int32> = []
     /// True if a record could not be read.
@@ -41,12 +53,12 @@ package final class ContactLedger: ContactMemory {
         switch record.key {
         case .rules: if let version = record.version { retention.add(version.retention) }
         case .complete(let shard): completeShards.insert(shard)
-        case .history(_, let salt, let digest):
+        case .history(let writer, let salt, let digest):
             guard let history = record.history else {
                 isDamaged = true
                 return
             }
-            let table = tables.firstIndex { $0.salt == salt } ?? addTable(salt: salt)
+            let table = table(salt: salt, isOfUsers: writer == ContactLedger.usersWriter)
             store(self.history(digest, in: table).map { sum(history, $0).encoded } ?? value, digest, in: table)
         default: break
         }
@@ -94,20 +106,26 @@ package final class ContactLedger: ContactMemory {
         return VersionsRecord(.complete(shard: shard), text: "1").encoded(group: group)
     }
 
-    /// Returns the history of an id. All spellings of an email address share one.
+    /// Returns the history of the customer with this id. All spellings of an email address share one.
     package func recall(_ id: UnsafeRawBufferPointer) -> ContactHistory? {
         let history = history(of: id)
         return history.isEmpty ? nil : history
     }
 
-    /// Even an empty result may have the time of an erasure.
-    private func history(of id: UnsafeRawBufferPointer) -> ContactHistory {
-        var sum = ContactHistory()
-        for table in tables.indices { if let part = history(digest(id, in: table), in: table) { sum.add(part) } }
-        return sum
+    /// Returns the whole history of an id. For an address, it includes the grants of its users.
+    package subscript(id: [UInt8]) -> ContactHistory? {
+        let history = id.withUnsafeBytes { self.history(of: $0, withUsers: true) }
+        return history.isEmpty ? nil : history
     }
 
-    package subscript(id: [UInt8]) -> ContactHistory? { id.withUnsafeBytes(recall) }
+    /// Even an empty result may have the time of an erasure.
+    private func history(of id: UnsafeRawBufferPointer, withUsers: Bool = false) -> ContactHistory {
+        var sum = ContactHistory()
+        for table in tables.indices where withUsers || !tables[table].isOfUsers {
+            if let part = history(digest(id, in: table), in: table) { sum.add(part) }
+        }
+        return sum
+    }
 
     /// Adds to the history of an id, in memory only.
     package func note(_ history: ContactHistory, for id: UnsafeRawBufferPointer) {
@@ -126,17 +144,39 @@ package final class ContactLedger: ContactMemory {
         if (history.statements, history.inForce, history.entries) == (known.statements, known.inForce, known.entries) {
             return nil
         }
-        if isEmpty { _ = addTable(salt: newSalt) }
-        // Keep to a salt that the id already has, so that the new record replaces the old one.
-        let table = tables.indices.first { tables[$0].histories[self.digest(id, in: $0)] != nil } ?? 0
-        let (digest, value) = (self.digest(id, in: table), history.encoded)
-        store(value, digest, in: table)
-        return VersionsRecord(.history(writer: writer, salt: tables[table].salt, person: digest), value).encoded(
-            group: group)
+        return write(history, for: id, writer: writer)
     }
 
-    private func addTable(salt: String) -> Int {
-        tables.append((salt, [:]))
+    /// Lifts the refusals of an address with the grants in `said`, which are those of an account that uses it. Returns
+    /// the record to write, or nil if nothing is new.
+    func addGrants(ofUser said: ContactHistory, for address: UnsafeRawBufferPointer) -> VersionsRecord.Encoded? {
+        let known = history(of: address, withUsers: true)
+        var history = known
+        for grant in said.statements
+        where !grant.isRefusal && known.statements.contains(where: { $0.consent == grant.consent }) {
+            history.add(ContactHistory(statements: [.init(grant.consent, at: grant.time, isRefusal: false)]))
+        }
+        if history.statements == known.statements { return nil }
+        let grants = ContactHistory(statements: history.statements.filter { !$0.isRefusal })
+        return write(grants, for: address, writer: ContactLedger.usersWriter)
+    }
+
+    private func write(_ history: ContactHistory, for id: UnsafeRawBufferPointer, writer: String)
+        -> VersionsRecord.Encoded
+    {
+        // Keep to a salt that the id already has, so that the new record replaces the old one.
+        let known = tables.indices.first { tables[$0].histories[self.digest(id, in: $0)] != nil }
+        let salt = known.map { tables[$0].salt } ?? tables.first?.salt ?? newSalt
+        let table = table(salt: salt, isOfUsers: writer == ContactLedger.usersWriter)
+        let (digest, value) = (self.digest(id, in: table), history.encoded)
+        store(value, digest, in: table)
+        return VersionsRecord(.history(writer: writer, salt: salt, person: digest), value).encoded(group: group)
+    }
+
+    /// Returns the index of a table, and adds the table if it is new.
+    private func table(salt: String, isOfUsers: Bool) -> Int {
+        if let index = tables.firstIndex(where: { $0.salt == salt && $0.isOfUsers == isOfUsers }) { return index }
+        tables.append(Table(salt: salt, isOfUsers: isOfUsers))
         return tables.count - 1
     }
 

@@ -77,8 +77,8 @@ extension CustomerRouter {
     }
 
     /// Sends the grants in the ledger to the shard of an id that returns. That shard may remember a refusal of the id,
-    /// but the grant that lifted it went to the person's shard. An address is left out, because its grant in the ledger
-    /// may be that of any account that uses it.
+    /// but the grant that lifted it went to the person's shard. An address is left out, because before 0.8.0 its
+    /// history also held the grant of any account that uses it.
     func passLiftingGrants(_ event: RecordMapper.Event, _ emit: (Output) -> Void) {
         guard Array(event.customer).plainAddress == nil, let history = ledger.recall(event.customer) else { return }
         let grants = ContactHistory(statements: history.statements.filter { !$0.isRefusal }, erasedAt: history.erasedAt)
@@ -160,7 +160,13 @@ extension CustomerRouter {
     ) {
         // A crowd gets no repeats, or thousands of accounts with one made-up address would all write to each other.
         let refused = book.isCrowded(address) ? ledger[address]?.refusals.statements.map(\.consent) ?? [] : []
-        addToLedger(said, for: address)
+        if aliases.survivor(of: address) == person {
+            addToLedger(said, for: address)
+        } else {
+            addToLedger(said.refusals, for: address)
+            let record = address.withUnsafeBytes { ledger.addGrants(ofUser: said, for: $0) }
+            if let record { changes.contactRecords.append(record) }
+        }
         var news = said
         if Array(event.customer).plainAddress != address {
             news.statements.removeAll { !$0.isRefusal || refused.contains($0.consent) }

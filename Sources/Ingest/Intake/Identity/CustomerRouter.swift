@@ -462,7 +462,7 @@ package final class CustomerRouter {
             let ids = [survivor] + removed + payers
             // Each id keeps the person's refusals, because they may return under any of them.
             var kept = ContactHistory(erasedAt: cutoff)
-            for id in ids { kept.add(ContactHistory(statements: ledger[id]?.statements ?? [])) }
+            for id in ids { kept.add(ContactHistory(statements: id.withUnsafeBytes(ledger.recall)?.statements ?? [])) }
             changes.aliases += removed.map { ($0, nil) }
             for id in ids {
                 let earlier = erased[exactly: id]
