@@ -258,7 +258,8 @@ def test_downloads_displace_no_nightly_backup(shop: Shop) -> None:
 
 def test_the_repetition_of_a_failed_download_displaces_no_nightly_backup(shop: Shop) -> None:
     shop.use_clock()
-    back_up(shop)
+    # The repetition comes an hour later. It is noon in this zone, so that the next nightly backup is not due by then.
+    back_up(shop, time={"zone": f"Etc/GMT{datetime.datetime.now(datetime.UTC).hour - 12:+d}"})
     shop.configure(backup=shop.settings["backup"] | {"keep": 1})
     shop.rfmd("reload")
     shop.clock.skip(600)
