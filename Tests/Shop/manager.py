@@ -41,6 +41,9 @@ class Manager(Visit):
     def preview(self, button: Locator) -> None:
         """Presses a button that leads to the review of a draft."""
         button.click()
+        self.await_review()
+
+    def await_review(self) -> None:
         self.page.wait_for_selector(".review, dialog .problem:not(:empty)")
         assert self.dialog.locator(".review").count(), self.dialog.inner_text()
 
@@ -54,6 +57,15 @@ class Manager(Visit):
         control = within.get_by_role(role, name=self.words(key, **values), include_hidden=True).first
         self.reveal(control)
         return control
+
+    def pick(self, control: Locator) -> None:
+        """Clicks the item of a menu with the pointer, as a user does.
+
+        If a refresh replaces the item under the pointer, `Locator.click` blocks its own click and tries again. But the
+        menu has closed by then."""
+        control.hover()
+        self.page.mouse.down()
+        self.page.mouse.up()
 
     def reveal(self, control: Locator) -> None:
         control.wait_for(state="attached")
@@ -76,7 +88,7 @@ class Manager(Visit):
         self.fill_form(**values)
 
     def change_form(self, campaign: str, **values: str) -> None:
-        self.offered("playbook.change", self.card(campaign), "link").click()
+        self.pick(self.offered("playbook.change", self.card(campaign), "link"))
         self.fill_form(**values)
 
     def fill_form(self, **values: str) -> None:
