@@ -131,7 +131,7 @@ def cancel_campaign(shop: Shop, user: Manager, name: str) -> None:
     user.fill_form(trigger="later", time="2099-01-02T09:30")
     expect(user.preview_form().locator("dd")).to_have_text(["30", "− 6", "− 0", "− 0", "24"])
     user.submit_form()
-    user.pick(user.offered("playbook.cancel", user.card(name)))
+    user.pick("playbook.cancel", user.card(name))
     user.confirm()
     expect(user.card(name)).to_have_count(0)
     assert name not in [each["name"] for each in cockpit(shop, "names")["campaigns"]]

@@ -45,7 +45,7 @@ class Owner(Manager):
 
     def choose(self, key: str, line: str) -> None:
         """Chooses from the menu of a user or a connection."""
-        self.pick(self.offered(key, self.main.locator(".lines li", has_text=line).first))
+        self.pick(key, self.main.locator(".lines li", has_text=line).first)
 
     def hears(self, key: str, **values: object) -> None:
         expect(self.page.locator("#note")).to_contain_text(self.words(key, **values))
@@ -91,7 +91,7 @@ def invite_colleague(ada: Owner, name: str, customer: str) -> None:
         expect(colleague.page.locator(".side [data-view=settings]")).to_be_hidden()
         colleague.open_customer(customer)
         expect(colleague.main.get_by_text(colleague.words("rights.download"))).to_have_count(0)
-        colleague.pick(colleague.offered("rights.opt", colleague.main))
+        colleague.pick("rights.opt", colleague.main)
         expect(colleague.dialog).to_contain_text("consent")
         colleague.inspect("do-not-contact")
         colleague.confirm()
@@ -172,12 +172,12 @@ def replace_expired_key(shop: Shop, woo: PulledShop, ada: Owner, klaviyo: Klaviy
 def erase_person(shop: Shop, woo: PulledShop, ada: Owner, person: str) -> None:
     ada.open_customer(person)
     with ada.page.expect_download() as download:
-        ada.pick(ada.offered("rights.download", ada.main))
+        ada.pick("rights.download", ada.main)
     text = pathlib.Path(download.value.path()).read_text()
     assert person in text and ada.words("data.omitted.clicks") in text and not re.search("undefined|NaN", text), text
     if ada.place.pictures:
         download.value.save_as(ada.place.pictures / f"data-{ada.language}.html")
-    ada.pick(ada.offered("rights.erase", ada.main))
+    ada.pick("rights.erase", ada.main)
     expect(ada.dialog).to_contain_text(person)
     ada.inspect("erase")
     ada.submit()

@@ -52,17 +52,12 @@ class Manager(Visit):
         self.page.wait_for_selector("body:not(:has(dialog)), dialog .problem:not(:empty)")
         assert not self.dialog.count(), self.dialog.inner_text()
 
-    def offered(self, key: str, within: Locator, role: str = "button", **values: object) -> Locator:
-        """Returns a control that may be in a closed menu or card, after opening that."""
+    def pick(self, key: str, within: Locator, role: str = "button", **values: object) -> None:
+        """Clicks a control that may be in a closed menu or card, after opening that."""
         control = within.get_by_role(role, name=self.words(key, **values), include_hidden=True).first
         self.reveal(control)
-        return control
-
-    def pick(self, control: Locator) -> None:
-        """Clicks the item of a menu with the pointer, as a user does.
-
-        If a refresh replaces the item under the pointer, `Locator.click` blocks its own click and tries again. But the
-        menu has closed by then."""
+        # If a refresh replaces the control under the pointer, `Locator.click` blocks its own click and tries again. But
+        # the menu has closed by then. The pointer itself reaches the new control, as a user's does.
         control.hover()
         self.page.mouse.down()
         self.page.mouse.up()
@@ -88,7 +83,7 @@ class Manager(Visit):
         self.fill_form(**values)
 
     def change_form(self, campaign: str, **values: str) -> None:
-        self.pick(self.offered("playbook.change", self.card(campaign), "link"))
+        self.pick("playbook.change", self.card(campaign), "link")
         self.fill_form(**values)
 
     def fill_form(self, **values: str) -> None:

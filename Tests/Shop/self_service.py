@@ -23,7 +23,7 @@ def expect_top_tier(user: Manager, customers: int) -> None:
 
 
 def undo(shop: ManagedShop, user: Manager, moves_many: bool = False) -> None:
-    user.pick(user.offered("edit.undo", user.main, n=json.loads(shop.cockpit("/v1/edits"))["revision"]))
+    user.pick("edit.undo", user.main, n=json.loads(shop.cockpit("/v1/edits"))["revision"])
     user.await_review()
     if moves_many:
         user.dialog.get_by_role("checkbox").check()
@@ -101,7 +101,7 @@ def override_and_restore(shop: ManagedShop, users: list[Manager]) -> None:
     for user in users:
         user.go("rules")
         expect(user.button("edit.overridden.discard")).to_have_count(0)
-        user.pick(user.offered("edit.undo", user.main, n=json.loads(shop.cockpit("/v1/edits"))["revision"]))
+        user.pick("edit.undo", user.main, n=json.loads(shop.cockpit("/v1/edits"))["revision"])
         expect(user.page.locator("#note")).to_contain_text(user.words("refusal.file"))
     change_threshold_in_file(1001, 1000)
     assert shop.agreed_rules() != edited
@@ -143,7 +143,7 @@ def preview_templates(user: Manager) -> None:
 def try_preset(shop: ManagedShop, user: Manager) -> None:
     """Every template compiles under the fitted rules too."""
     user.go("rules")
-    user.pick(user.offered("edit.preset", user.main))
+    user.pick("edit.preset", user.main)
     user.dialog.get_by_role("combobox").select_option("adaptive")
     user.preview(user.button("edit.next", user.dialog))
     user.picture("preset")
@@ -231,7 +231,7 @@ def pause_and_resume(shop: ManagedShop, manager: Manager, editor: Manager, viewe
         user.go("campaigns")
         expect(user.main.locator("#launch")).to_have_count(0)
     expect(viewer.main.locator(".campaign .menu")).to_have_count(0)
-    editor.pick(editor.offered("playbook.pause", editor.main.locator(".campaign", has_text="Win-back 2")))
+    editor.pick("playbook.pause", editor.main.locator(".campaign", has_text="Win-back 2"))
     editor.confirm()
     assert shop.agreed_rules() != running
     expect(editor.main).to_contain_text(editor.words("playbook.paused"))
@@ -239,7 +239,7 @@ def pause_and_resume(shop: ManagedShop, manager: Manager, editor: Manager, viewe
     manager.go("campaigns")
     manager.inspect("paused")
     for key, expected in ("playbook.resume", 2), ("playbook.end", 1):
-        manager.pick(manager.offered(key, manager.main.locator(".campaign", has_text="Win-back 2")))
+        manager.pick(key, manager.main.locator(".campaign", has_text="Win-back 2"))
         manager.await_review()
         manager.accept_reaching_nobody(manager.dialog)
         manager.confirm()
