@@ -41,11 +41,15 @@ NEEDS = {
 }
 
 
+def why_skipped(result: Result) -> str:
+    """Completes a phrase that begins with a number of tests."""
+    otherwise = f"because {result.skip_reason}" if result.skip_reason else "state no reason"
+    return next((text for word, text in NEEDS.items() if word in result.skip_reason), otherwise)
+
+
 def skips(results: list[Result]) -> str:
     """One line that says how many tests were skipped, and why."""
-    reasons = collections.Counter(
-        next((text for word, text in NEEDS.items() if word in result.skip_reason), f"because {result.skip_reason}")
-        for result in results if result.outcome == "skipped")
+    reasons = collections.Counter(why_skipped(result) for result in results if result.outcome == "skipped")
     return "Skipped tests: " + ("; ".join(f"{count} {reason}" for reason, count in reasons.most_common()) or "none") + "."
 
 

@@ -31,7 +31,8 @@ import Worker
     }
 
     /// With metrics, closing a client can take a second. librdkafka has them since version 2.5.
-    @Test(.enabled(if: rd_kafka_version() >= 0x0205_0000)) func clientsPushMetricsOnlyOnRequest() throws {
+    @Test(.enabled(if: rd_kafka_version() >= 0x0205_0000, "librdkafka is older than 2.5"))
+    func clientsPushMetricsOnlyOnRequest() throws {
         let name = "enable.metrics.push"
         #expect(try ClientSettingsTests.value(name, .admin, []) == "false")
         #expect(try ClientSettingsTests.value(name, .admin, [(name, "true")]) == "true")
